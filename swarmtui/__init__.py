@@ -13,8 +13,6 @@ These names are imported when they are first used, so that `import swarmtui` cos
 PYTEST_DONT_REWRITE: pytest would otherwise warn, because of the plugin, if a program imports this package before it.
 """
 
-from __future__ import annotations
-
 from swarmtui.version import __version__
 
 TYPE_CHECKING = False  # type checkers treat this as true; importing `typing` would be slow

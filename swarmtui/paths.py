@@ -1,7 +1,5 @@
 """The location of this package on disk."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 PACKAGE_PARENT = Path(__file__).resolve().parents[1]

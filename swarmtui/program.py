@@ -6,8 +6,6 @@
 installed package that is site-packages, where an old backport (pathlib, typing, enum) would then take precedence.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 

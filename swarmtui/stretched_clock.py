@@ -4,8 +4,6 @@ It can also stand still. It never jumps and never runs faster than real time, so
 a lock's lease, holds at every pace.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable, Iterator

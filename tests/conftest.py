@@ -3,8 +3,6 @@
 `--hypothesis-profile fresh` tries new examples instead.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import gc

@@ -5,8 +5,6 @@ applied. The index is written later, to save a sync per assignment. That is safe
 index only rises, and messages from older sessions are dropped.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Passes requests for a health check to a task's own check loop, so that two probes never overlap."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

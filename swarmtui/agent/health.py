@@ -10,8 +10,6 @@ interval. Despite the extra probes, the task has as long to become healthy as in
 probe ends, so each of the `retries` intervals is extended by the duration of the slowest probe.
 """
 
-from __future__ import annotations
-
 import enum
 
 from swarmtui.objects.health import HealthTiming

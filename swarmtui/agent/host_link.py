@@ -1,7 +1,5 @@
 """The node's connection to the host process."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

@@ -9,8 +9,6 @@ Reconnecting backs off with jitter from RECONNECT_S_MIN, since an election takes
 reports every status again.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

@@ -4,8 +4,6 @@ The host process forwards the connections to published ports, so only it knows w
 the task has none. If the host is unreachable, the task is stopped without waiting.
 """
 
-from __future__ import annotations
-
 from swarmtui.agent.host_link import HostLink
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.fixed_ports import is_bound_directly

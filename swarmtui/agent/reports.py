@@ -3,8 +3,6 @@
 States only advance, so a newer status replaces one that has not been sent yet.
 """
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from swarmtui.objects.records import TaskStatus

@@ -1,7 +1,5 @@
 """The transport of an agent's session with the leader. The node implements it over the network or in-process."""
 
-from __future__ import annotations
-
 from types import TracebackType
 from typing import Protocol, Self
 

@@ -3,8 +3,6 @@
 Only the host knows which ports it holds, so the agent asks it. Without an answer, the process does not start.
 """
 
-from __future__ import annotations
-
 import trio
 
 from swarmtui.agent.host_link import HostLink

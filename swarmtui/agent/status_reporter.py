@@ -1,7 +1,5 @@
 """Keeps one task's status, and reports its changes to the leader with the task's secrets masked."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable

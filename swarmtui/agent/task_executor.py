@@ -1,7 +1,5 @@
 """Passes each task to the process executor or the container executor."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cached_property
 

@@ -5,8 +5,6 @@ It also masks them, and the credentials in the task's settings, wherever swarmtu
 Only one value is requested at a time, so that no message or queue grows with the number of tasks.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial

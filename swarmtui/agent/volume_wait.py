@@ -1,7 +1,5 @@
 """Keeps a task from starting while its predecessor still uses its volumes. Swarm does not wait for that."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import trio

@@ -1,7 +1,5 @@
 """Runs the follow-up of a command, which needs its own event loop: the console, a recording, a lesson or the lab."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING

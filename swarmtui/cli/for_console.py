@@ -5,8 +5,6 @@
 Errors are written to the file DESCRIPTOR, apart from the notes and a build's output. Progress is not shown.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence

@@ -14,8 +14,6 @@ SIGINT and SIGTSTP are forwarded to the fork. Any other signal kills this proces
 Most commands pass through here first (`start`), so this module imports very little.
 """
 
-from __future__ import annotations
-
 import _signal as signal  # type: ignore[import-not-found]  # `signal` takes a third as long as Python itself
 import os
 import sys

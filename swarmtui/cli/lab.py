@@ -1,7 +1,5 @@
 """Lists the lab's scenes, checks a script, or opens it on the screen."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Context

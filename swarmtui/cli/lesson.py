@@ -1,7 +1,5 @@
 """Loads a lesson, starts its cluster, and opens it in the console or runs it as a check."""
 
-from __future__ import annotations
-
 import random
 import signal
 from collections.abc import Iterator, Sequence

@@ -7,8 +7,6 @@ Every error is one line on standard error that says what happened and what to do
 here, without the slow imports of `run_command`.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections.abc import Callable, Sequence

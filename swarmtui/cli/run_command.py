@@ -3,8 +3,6 @@
 The user never sees a traceback. An unexpected error is written to a file, and the error message names that file.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

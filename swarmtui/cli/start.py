@@ -5,8 +5,6 @@ switched off during the imports and at exit, which saves a fifth of the time tha
 starts its host before the imports (`commands.machine.early_host`).
 """
 
-from __future__ import annotations
-
 import atexit
 import gc
 import os

@@ -4,8 +4,6 @@ It is forked from the host's fork server (`host.forking.command_socket`). `hando
 protocol, and `warm_fork` is what each fork runs. One spare fork is made in advance.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import select

@@ -36,8 +36,6 @@ sends it to a checkpoint of the main task instead.
 The names below are imported on first use, so that importing `discovery` does not load TLS.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 

@@ -3,8 +3,6 @@
 `allow_volumes` and `accept_ports` let a test share them with the development setup, which is otherwise refused.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from ipaddress import ip_address

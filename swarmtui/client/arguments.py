@@ -4,8 +4,6 @@ The requests of concurrent callers are sent as one batch. If one had a value of 
 the whole batch, and would not name the mistake.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.client.errors import Refused

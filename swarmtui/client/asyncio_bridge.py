@@ -1,7 +1,5 @@
 """`async with swarmtui.connect()` under asyncio. Cancelling a task cancels its call."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterator
 from concurrent.futures import Future

@@ -4,8 +4,6 @@ The store stops at the first operation that fails. Its result has that operation
 field for its key. If several keys fit, the caller must read them to find out which one has changed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """Saves a cluster's state from any available manager to a backup file (`storage.backup`)."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator
 from pathlib import Path

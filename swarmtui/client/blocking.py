@@ -3,8 +3,6 @@
 Nothing is implemented here. At run time, `BlockingProxy` looks the methods up on the real client.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from swarmtui.client.proxy import BlockingProxy

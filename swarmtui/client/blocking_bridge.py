@@ -1,7 +1,5 @@
 """`with swarmtui.connect()`: each call blocks its thread. Ctrl-C cancels the call."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Awaitable, Callable, Generator, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, wait

@@ -4,8 +4,6 @@
 swarmkit's `controlapi` do. They run in the client, so that neither an automatic rollback nor a restore can be refused.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import aclosing, suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Reads records in which no dead task is running. `health.unconfirmed` decides which tasks may be dead."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 
 from swarmtui.health.unconfirmed import mark_unconfirmed, nodes_to_ask

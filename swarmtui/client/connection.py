@@ -1,7 +1,5 @@
 """`connect`: one client, entered from trio, from asyncio or from a program without an event loop."""
 
-from __future__ import annotations
-
 import select
 import sys
 from contextlib import AbstractAsyncContextManager, AbstractContextManager

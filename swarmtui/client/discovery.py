@@ -13,8 +13,6 @@ A copy of a cluster's directory is refused until `up` turns it into a separate c
 certificates still lead to the original (`datadir.directory_identity`).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

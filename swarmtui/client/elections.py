@@ -1,7 +1,5 @@
 """Waits out an election for a read that cannot be stale, and tells an outage from a cluster that is only slow."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 

@@ -3,8 +3,6 @@
 Exit code 1 means that nothing changed, 3 that the outcome is unknown, and 4 that there is no cluster or no quorum yet.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from swarmtui.util.errors import ExpectedError

@@ -5,8 +5,6 @@ time. Live events are yielded as they arrive. After a disconnection a source res
 repeated, and any loss is reported as a gap.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import AsyncGenerator

@@ -4,8 +4,6 @@ The stream of a paused or partitioned manager stays open and looks idle. So when
 client checks that its manager leads, and otherwise looks for a better one. If there is none, it keeps its stream.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator
 from contextlib import aclosing
 

@@ -4,10 +4,8 @@ The classes validate nothing, and the codec encodes any iterable as a list. It w
 split a string into its characters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, get_origin
 
 import attrs
 
@@ -41,7 +39,7 @@ def _with_tuples(part: Any) -> Any:
     values = {}
     for field in attrs.fields(type(part)):
         value = getattr(part, field.name)
-        is_tuple = str(field.type).startswith("tuple[")  # an annotation is a string until cattrs has resolved it
+        is_tuple = get_origin(field.type) is tuple
         values[field.name] = _as_tuple(field.name, value) if is_tuple else _with_tuples(value)
     return attrs.evolve(part, **values)
 

@@ -1,7 +1,5 @@
 """Waits for a host that is shutting down, for as long as its tasks' grace periods need."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import trio

@@ -1,7 +1,5 @@
 """Fetches the journals of the host and of every node, running or not."""
 
-from __future__ import annotations
-
 import contextlib
 import zlib
 from collections.abc import Iterator

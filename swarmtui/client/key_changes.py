@@ -10,8 +10,6 @@ difference, or if the store went back to older values, as after `swarm init --fo
 version that the log has not reached begins with a marker, because that version belongs to another cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing, suppress
 from itertools import pairwise

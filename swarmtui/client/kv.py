@@ -1,7 +1,5 @@
 """`cluster.kv`: linearizable reads, writes of one or several keys, locks and watches."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Awaitable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial

@@ -7,8 +7,6 @@ A batch of keys tries these ways in order:
 3. Each key is read separately, so that each caller gets its own error if there is no leader.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 import trio

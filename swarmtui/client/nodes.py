@@ -8,8 +8,6 @@ As in Docker, a demotion that would lose the quorum is refused before anything i
 before it acts, because a manager may have failed in the meantime.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Protocol
 

@@ -4,8 +4,6 @@ The commands and `cluster.host.power` both get their step here and carry it out 
 in what they wait for afterwards.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Literal, get_args
 

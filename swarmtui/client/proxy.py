@@ -5,8 +5,6 @@ What a method returns determines how it is bridged, so a new client method needs
 method is called again, so such a method must have no side effects of its own.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from concurrent.futures import Future

@@ -3,8 +3,6 @@
 A recording is flushed often and never rewritten, so a crash or a full disk loses only its end.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import zlib

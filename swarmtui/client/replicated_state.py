@@ -1,7 +1,5 @@
 """Reads, writes and watches the replicated state through any available manager."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Coroutine, Sequence
 from contextlib import aclosing, suppress
 from typing import Any

@@ -4,8 +4,6 @@ A *value* is a secret or a config. Changing one adds a record with the same name
 reference is *bound* when it has the ID of one such record (`objects.secret_references`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, TypeVar

@@ -1,7 +1,5 @@
 """`cluster.services`: creates, inspects, updates and removes services."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial

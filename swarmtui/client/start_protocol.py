@@ -5,8 +5,6 @@ The owner gets a `StartRequest` as its argument, and prints each reply as one li
 exits, it removes the cluster and exits. If the removal fails, it prints `OwnerFailed`.
 """
 
-from __future__ import annotations
-
 import json
 from typing import get_args
 

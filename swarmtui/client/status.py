@@ -6,8 +6,6 @@ leader sees it, and a worker as `unknown`. Only the host decides that a node is 
 host, a refused connection counts as down.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING

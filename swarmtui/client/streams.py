@@ -6,8 +6,6 @@ only waits for that task. It is advanced one batch at a time and on demand, so t
 That task also closes the generator, because trio warns about one that is left to the garbage collector.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing, suppress

@@ -5,8 +5,6 @@ prefix. So `worker` means a service of that name if there is one. A name that a 
 ambiguous. A prefix selects the kind: `node/n1`, `service/n1`, or `node/worker` for the role.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Reads from the host's report on which ports the tasks listen, for the waits that give a new task time to do so."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.health.ports.troubles import LISTEN_TIMEOUT_S, closed_port, declared_ports, local_ports

@@ -1,7 +1,5 @@
 """`cluster.tasks`: lists and signals tasks, and reads their output."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Mapping, Sequence
 from contextlib import aclosing, suppress
 from typing import Any, Literal, Protocol

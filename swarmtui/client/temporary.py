@@ -4,8 +4,6 @@ A separate process, `swarmtui.commands.temporary`, creates and owns the cluster,
 caller is killed. `start_protocol` defines what the two say to each other.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Runs the client in its own trio thread, for programs that do not use trio. Each call is a job with a future."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Polls until a condition holds, and reports what it is waiting for."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 import trio

@@ -1,7 +1,5 @@
 """Lets `up` and `start` replace the tasks that wait because a port was taken (`objects.port_waits`)."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection
 

@@ -3,8 +3,6 @@
 `index.json` is written from the registry, together with the manual's page: `python -m tests.system.docs.commands_page`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

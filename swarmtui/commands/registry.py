@@ -3,8 +3,6 @@
 A command's module is imported on first use, so running one command does not load the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from importlib import import_module
 

@@ -3,8 +3,6 @@
 Handlers import their own dependencies lazily, so that these do not delay the first frame.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Callable, Sequence

@@ -4,8 +4,6 @@ Heights are in rows, and include a pane's frame. `banner_rows` is the height of 
 number of rows that no pane has been given yet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

@@ -1,7 +1,5 @@
 """Puts the main screen's panes where an arrangement wants them, and gives the hidden ones a tab."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from textual.geometry import Region

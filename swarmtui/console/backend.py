@@ -4,8 +4,6 @@ All methods are called on Textual's event loop and must not block it. The backen
 to `start`, in the same thread, at any time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol
 

@@ -4,8 +4,6 @@ The clock is set from the wall clock once. It is set again only if the two drift
 the machine slept or its time was changed.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -8,8 +8,6 @@ A key moves the focus to a pane only in `focus_pane`, usually by way of `show_pa
 moves it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import ClassVar
 

@@ -1,7 +1,5 @@
 """Explains the selection for the `e` key. It uses only the view, so it also works in history and recordings."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.cluster_screen import ClusterScreen

@@ -1,7 +1,5 @@
 """Defines what the main screen tells its widgets besides the view, in the order in which a frame finds it out."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Set as AbstractSet
 

@@ -4,8 +4,6 @@ A full buffer first drops outdated node status updates, then the oldest observat
 many were dropped.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 

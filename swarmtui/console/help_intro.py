@@ -1,7 +1,5 @@
 """What the help begins with on each kind of screen: what it shows, the keys to try first, and its words."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import attrs

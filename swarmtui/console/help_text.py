@@ -1,7 +1,5 @@
 """Builds the help page from its introduction, the key table and the legend."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from swarmtui.console.help_intro import FIRST_KEYS_MAX, choose_intro

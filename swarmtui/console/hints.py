@@ -1,7 +1,5 @@
 """Chooses the suggestion for a newcomer that "What happened" shows below its rows."""
 
-from __future__ import annotations
-
 from swarmtui.console.drawing.ink import Line
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import KeyHints

@@ -1,7 +1,5 @@
 """Defines the services and Raft layouts, and saves the user's choice in the cluster's directory."""
 
-from __future__ import annotations
-
 import enum
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs the console with a lesson panel. Page Down, Page Up and `.` turn pages, so a presentation remote works."""
 
-from __future__ import annotations
-
 import asyncio
 import enum
 import signal

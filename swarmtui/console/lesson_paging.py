@@ -1,7 +1,5 @@
 """Decides what Page Down and Page Up do in a lesson. Does no I/O: `lesson_app` carries out the result."""
 
-from __future__ import annotations
-
 import enum
 
 import attrs

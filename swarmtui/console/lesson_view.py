@@ -1,7 +1,5 @@
 """Hides the panes and warnings that a lesson does not need."""
 
-from __future__ import annotations
-
 import copy
 
 import attrs

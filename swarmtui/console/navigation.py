@@ -3,8 +3,6 @@
 Panes are given by their numbers. `ClusterScreen` keeps the latest value, and places the panes according to it.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.arrangement import NODES, WHAT_HAPPENED

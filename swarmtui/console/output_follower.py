@@ -1,7 +1,5 @@
 """Tracks which tasks' output to follow as tasks start and exit."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.console.backend import Backend

@@ -5,8 +5,6 @@ are shown in seconds. The exceptions are the election timers, the messages and t
 their own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from textual.timer import Timer

@@ -1,7 +1,5 @@
 """Implements `swarmtui record`, which records a cluster without opening the console."""
 
-from __future__ import annotations
-
 import math
 import shlex
 import signal

@@ -1,7 +1,5 @@
 """Implements `swarmtui replay`, which plays a recording in the console or prints one frame."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from typing import TYPE_CHECKING, Any, ClassVar

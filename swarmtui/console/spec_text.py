@@ -1,7 +1,5 @@
 """Describes a service's spec and its last change, with the field names of `service inspect`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import attrs

@@ -8,8 +8,6 @@ The client, with trio and TLS, is imported after the first frame, which saves a 
 the node names from `cluster.json`.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Holds the console's data, independent of Textual: the model, its history, the recorder and the running commands."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Plays a story from the history, by itself or key by key. Only the view moves; the cluster keeps its speed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import attrs

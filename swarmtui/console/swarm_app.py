@@ -1,7 +1,5 @@
 """Runs the console on a live Docker swarm."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from swarmtui.console.actions.context import KeyContext

@@ -1,7 +1,5 @@
 """Switches themes and remembers the last choice. Every switch reloads the files, so edits appear immediately."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

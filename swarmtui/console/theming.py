@@ -4,8 +4,6 @@ The built-in files are beside this module in a wheel, and in the repository's `t
 into `$XDG_CONFIG_HOME/swarmtui/themes`. An invalid file is reported and skipped.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterable, Iterator, Mapping
 from importlib import resources

@@ -1,7 +1,5 @@
 """Runs a lesson that turns its own pages until someone presses a key or clicks."""
 
-from __future__ import annotations
-
 import enum
 from typing import Any
 

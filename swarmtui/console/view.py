@@ -1,7 +1,5 @@
 """Defines the view, which is what the panes draw. It is either live or held (frozen at one moment)."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 

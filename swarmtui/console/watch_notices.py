@@ -1,7 +1,5 @@
 """Shows the remarks and failures of `up --watch` as notifications. The edits themselves are rows of What happened."""
 
-from __future__ import annotations
-
 from textual.notifications import SeverityLevel
 
 from swarmtui.commands.framework.output import Failure, Item, Note

@@ -7,8 +7,6 @@ STATE is the per-user state directory. The builder is not recorded in a label, b
 be pushed with it. An image that has no record, such as one that Compose built, may be used by any directory.
 """
 
-from __future__ import annotations
-
 import hashlib
 from contextlib import suppress
 from pathlib import Path

@@ -6,8 +6,6 @@
 - Every process checks its certificate's file before each connection (`wire.certificates.Credentials`).
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

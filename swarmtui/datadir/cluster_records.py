@@ -7,8 +7,6 @@ With the second file, `.swarmtui/` is a *remainder*: it holds no cluster, only t
 processes. A record applies only to the very directory for which it was written, not to another one at the same path.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from itertools import islice

@@ -1,7 +1,5 @@
 """Loads the credentials of a client or the host. `certificates` renews them."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from time import time as wall_time

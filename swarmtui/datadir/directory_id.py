@@ -1,7 +1,5 @@
 """Identifies a directory, whatever its path is."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

@@ -7,8 +7,6 @@ A rename keeps a directory's ID (`directory_id`), which the cluster records at e
 with another ID is a copy if the original still exists. Otherwise it was moved between disks, or put back from a backup.
 """
 
-from __future__ import annotations
-
 import enum
 import pwd
 from contextlib import suppress

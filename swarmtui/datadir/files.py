@@ -1,7 +1,5 @@
 """File helpers: creates private files, syncs directory trees, and reads files that may be missing."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import stat

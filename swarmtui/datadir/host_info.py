@@ -6,8 +6,6 @@ this directory's `host.lock`. Since a user may delete the lock, having the direc
 Before changing the directory, check `is_locked`. A host takes the lock first, so this also detects a starting host.
 """
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os

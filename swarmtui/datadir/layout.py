@@ -1,7 +1,5 @@
 """The paths of the files in a cluster's directory. The lock file is named in the lighter module `host_lock`."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

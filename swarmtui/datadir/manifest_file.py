@@ -4,8 +4,6 @@ Every command and the host start by reading this file, so this module has few im
 manifest, from which a lost file is rebuilt at the host's next start.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from contextlib import suppress

@@ -5,8 +5,6 @@ other managers' snapshots; a separate list of removals could be out of date afte
 to be in a snapshot, the manager starts and learns of it from the running members.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING
 

@@ -7,8 +7,6 @@ The development cluster's host appends a line before it closes or forwards each 
 result finds the line.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from contextlib import suppress

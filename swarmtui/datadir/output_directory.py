@@ -15,8 +15,6 @@ A deleted project looks the same as one that was moved and has not started since
 up to a limit. Output is disposable, so only `claim_output` raises OSError. All functions here block.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import secrets

@@ -4,8 +4,6 @@ Each of the two names the other in a file. A copy of a project names the origina
 name it back, so the copy has none.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

@@ -10,8 +10,6 @@ The forwarding host writes a line before it closes the connection, so a program 
 never waits for a watcher. A pipe without a reader is what a killed watcher has left, and is deleted.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Collection

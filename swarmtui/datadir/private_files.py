@@ -15,8 +15,6 @@ All of it is disposable: each start makes what is missing. If the state director
 Every start repeats these steps, so a crash between two of them loses nothing.
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

@@ -4,8 +4,6 @@ A process is trusted or signalled only if all three match. The start time does n
 ticks since the boot on Linux, and since the start of process 1 on macOS.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from pathlib import Path

@@ -4,8 +4,6 @@ If some volumes are kept, the directory stays as a *remainder*. It then holds no
 processes and a record from which the project's next cluster finds its volumes again (`cluster_records`).
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Collection

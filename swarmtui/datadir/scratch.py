@@ -1,7 +1,5 @@
 """Creates temporary directories that the docker command and the engine can read."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from tempfile import TemporaryDirectory
 

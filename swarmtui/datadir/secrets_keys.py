@@ -8,8 +8,6 @@ With another user's key, a cluster gets another key of its own, in a file beside
 so the old secrets are readable again when the old user's key is back.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from contextlib import suppress

@@ -3,8 +3,6 @@
 A copy has the original's name and is in the task's directory, `nodes/NAME/tasks/ID/`. It belongs to the task's user.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

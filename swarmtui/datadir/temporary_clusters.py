@@ -1,7 +1,5 @@
 """Finds the clusters that `swarmtui.start` is running for a project."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Locates the per-user state directory, which holds data that belongs to no project."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

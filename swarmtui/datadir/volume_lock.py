@@ -3,8 +3,6 @@
 The lock is on `.swarmtui/` itself. `down --volumes` holds it alone, and each `run` shares it.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 from collections.abc import Iterator

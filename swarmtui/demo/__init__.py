@@ -7,8 +7,6 @@ A dozen of them start at once, so they keep imports to a minimum.
 `flaky` crashes. Only two use swarmtui's client: `ticker` writes a key, and a lesson's `writer` does so under a lock.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.paths import PACKAGE_PARENT

@@ -4,8 +4,6 @@ Docker gives a task an address in each of its networks before it schedules the t
 the leader's log, and tries again once an address is free. So the cause cannot be proved, and no status word changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 import attrs

@@ -5,8 +5,6 @@ defaults, because writing those back replaces every task. If Docker rejects a wr
 repeated only if nobody else changed the same fields. A write that times out is never repeated.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Mapping
 from typing import Any

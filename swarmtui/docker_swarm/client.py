@@ -4,8 +4,6 @@ Every write leaves through `_write`, which enforces read-only mode and sends it 
 another manager; see `failover`.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import AsyncIterator, Collection, Mapping, Sequence

@@ -4,8 +4,6 @@ The response also has the container's variables and the output of its checks. Bo
 never decoded, and nothing of them is kept.
 """
 
-from __future__ import annotations
-
 import re
 import signal
 from collections import Counter

@@ -4,8 +4,6 @@ Docker has no events for tasks. Deriving all events from snapshots keeps them co
 that came and went between two polls is missed. Each event therefore has `derived` in its data.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -4,8 +4,6 @@ A task gets the cause in its `error`, as on a local cluster, and the next step i
 status word changes.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 

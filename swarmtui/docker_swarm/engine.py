@@ -4,8 +4,6 @@ Every request leaves through `_exchange`, which enforces the list of allowed rou
 version, because with an older version an update silently drops the spec's newer fields.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """Reads what an engine reports about itself and its swarm in `docker info`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from msgspec import Struct

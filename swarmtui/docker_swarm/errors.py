@@ -1,7 +1,5 @@
 """Defines the errors of a Docker swarm. Each message is one sentence for the user."""
 
-from __future__ import annotations
-
 from swarmtui.util.errors import ExpectedError
 
 

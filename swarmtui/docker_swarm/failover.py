@@ -7,8 +7,6 @@ finds another one, the unfinished reads start again there, and the streams fail.
 Only reads are ever repeated. No task runs between requests, and with one context there is no search.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Reads Engine JSON the way Go does: names match in any case, and a missing or null field has its default."""
 
-from __future__ import annotations
-
 import enum
 from datetime import datetime
 from typing import Any, TypeVar

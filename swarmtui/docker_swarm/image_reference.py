@@ -1,7 +1,5 @@
 """Recognises the image names that Docker accepts: `[REGISTRY/]NAME[:TAG][@DIGEST]`."""
 
-from __future__ import annotations
-
 import re
 
 NAME_LENGTH_MAX = 255

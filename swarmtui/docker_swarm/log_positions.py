@@ -5,8 +5,6 @@ one is usually a repetition. But it is new if the node's clock was set back. A r
 seen before, and ends with the last one.
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 RECENT_LINES_MAX = 1000  # with a longer `tail`, the lines that a node repeats may count as new

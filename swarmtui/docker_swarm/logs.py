@@ -4,8 +4,6 @@ Docker sends each message as `TIMESTAMP ATTRIBUTES TEXT`, in a frame unless the 
 into several messages, and only the last ends in a newline. Messages of different tasks are not ordered by time.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import defaultdict

@@ -11,8 +11,6 @@ alone causes no move. The search ends with the first of these:
 Until then the probes are repeated, so that a silent context does not hide the recovery of another.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 

@@ -8,8 +8,6 @@ Those of the placement, such as `Placement.Platforms`, belong to our `Placement`
 change of placement if its node still fits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -6,8 +6,6 @@ are listed when a node changes, and periodically: the longer that takes, the les
 next poll start earlier.
 """
 
-from __future__ import annotations
-
 import enum
 import itertools
 import math

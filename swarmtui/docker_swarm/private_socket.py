@@ -1,7 +1,5 @@
 """Serves Unix sockets that only this user can reach, and finds out whether docker or ssh can connect to one."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

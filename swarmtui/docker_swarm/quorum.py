@@ -1,7 +1,5 @@
 """Computes the quorum from what the leader reports about each manager. Docker exposes no terms, votes or log."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

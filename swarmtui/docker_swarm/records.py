@@ -6,8 +6,6 @@ Docker keeps a task after a change of placement if its node still fits. A task's
 microseconds, which orders the attempts in a slot.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections import Counter
 from collections.abc import Collection, Sequence

@@ -7,8 +7,6 @@ guesses.
 What is hidden in a task template depends on that template alone, so equal templates stay equal.
 """
 
-from __future__ import annotations
-
 import hmac
 import re
 import secrets

@@ -4,8 +4,6 @@ The command then needs no ssh login, and we see whether it has sent a change. Do
 limit, so the engine is pinged meanwhile. If it is silent or a connection breaks, docker is cut off, and fails.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import aclosing, asynccontextmanager, suppress

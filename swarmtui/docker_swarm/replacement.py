@@ -3,8 +3,6 @@
 The new spec is compared with each task's own spec, because after a paused update the tasks have different specs.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -5,8 +5,6 @@ that spec, stops the running tasks, and cannot start new ones. A spec refers to 
 with the same name does not help.
 """
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from swarmtui.docker_swarm.fields import JsonFields

@@ -4,8 +4,6 @@ Most of a listing is the same as last time. Each object is therefore looked up b
 ones are decoded. An unchanged record stays the same Python object, which makes snapshots cheap to compare.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Lists the fields in which two specs differ. It compares the real values, and returns only redacted ones."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Lists the fields of a spec in the Engine API's JSON, to display or compare them."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Converts the Engine API's specs to ours. Fields that our specs cannot hold are ignored."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from swarmtui.docker_swarm.fields import JsonFields

@@ -4,8 +4,6 @@ A swarm that has not split costs each manager one listing of the nodes. Only if 
 again, and `health.managers.split` decides. A context that fails or is late gives no evidence.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress

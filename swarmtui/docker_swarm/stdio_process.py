@@ -1,7 +1,5 @@
 """Runs a docker or ssh process whose standard input and output lead to an engine, and reads its errors."""
 
-from __future__ import annotations
-
 import os
 import re
 import socket

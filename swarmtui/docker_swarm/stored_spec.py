@@ -4,8 +4,6 @@ The engine adds defaults and drops the fields that it does not know. An empty ob
 tasks when one appears or disappears.
 """
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterator, Mapping
 from typing import Any

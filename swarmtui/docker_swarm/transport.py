@@ -4,8 +4,6 @@ For an ssh context, we run that command on the server, as Docker does, but in a 
 For other contexts it runs here, which leaves TLS and its settings to Docker. It is missing from `docker --help`.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import re

@@ -4,8 +4,6 @@ A sample has the CPU time since the container started, so a percentage takes two
 call, but then answers after 1 to 2 s. Each engine is asked by itself, so a silent one delays no other.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Says why tasks have no figures. Recordings hold this, so a replay loads it without the client."""
 
-from __future__ import annotations
-
 import attrs
 
 

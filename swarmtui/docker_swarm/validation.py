@@ -4,8 +4,6 @@ The rules are those of swarmkit's control API and of the daemon's conversion bef
 sentence per reason. A sentence never quotes a variable or a driver option, because it may hold a credential.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections import Counter

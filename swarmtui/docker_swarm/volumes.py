@@ -1,7 +1,5 @@
 """Asks the engines of the named contexts about their volumes. A swarm's managers know nothing about them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 

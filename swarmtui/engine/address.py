@@ -5,8 +5,6 @@ The order of precedence is DOCKER_HOST, DOCKER_CONTEXT, the current context in ~
 be unreachable.
 """
 
-from __future__ import annotations
-
 import hashlib
 import ipaddress
 import json

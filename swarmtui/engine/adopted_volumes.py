@@ -4,8 +4,6 @@ Those volumes have random names and no label, and an engine can change neither. 
 of its volumes is therefore recorded in the cluster's directory, in a file named after the slot and mount path.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tells at which paths a container gets an anonymous volume."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

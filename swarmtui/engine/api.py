@@ -4,8 +4,6 @@ Podman serves the same API. `EngineAway` means that the engine is unreachable, w
 `EngineRefused` carries the engine's own error message.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager, suppress

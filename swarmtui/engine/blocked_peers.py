@@ -6,8 +6,6 @@ so an IPv6 peer gets an `unreachable` route; the kernel would abandon a route th
 seconds. Both kinds of entry disappear with the namespace when the container stops.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterable
 from contextlib import aclosing, suppress

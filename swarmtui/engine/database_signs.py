@@ -8,8 +8,6 @@ A sign is the path at which the data is mounted, or the name of a file in it. Th
 is ignored, because it proves nothing: a volume called `cache` at `/data` may belong to Redis.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress

@@ -7,8 +7,6 @@ Each line of input is a JSON object that maps all delayed addresses to a delay a
 by the line `[]`. Other lines of output hold the two addresses of a TCP connection that was delayed since then.
 """
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os

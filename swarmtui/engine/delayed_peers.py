@@ -4,8 +4,6 @@ A Python container joins its network namespace and runs `delay_program`. Unlike 
 helper exits when its input is closed, so it does not outlive the host.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 from collections.abc import AsyncIterator, Callable, Mapping

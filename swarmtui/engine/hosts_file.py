@@ -9,8 +9,6 @@ Each container gets its own hosts file, mounted over the engine's and kept up to
 restart to find a process service that is added later.
 """
 
-from __future__ import annotations
-
 import contextlib
 import ipaddress
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Parses a `platform` such as `linux/arm64/v8`, and checks whether an image matches it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Summarizes the progress of an image pull from the engine's per-layer reports."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 

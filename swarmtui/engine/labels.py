@@ -3,8 +3,6 @@
 This module imports little, so that the `removal` program starts quickly.
 """
 
-from __future__ import annotations
-
 import enum
 import posixpath
 import re

@@ -3,8 +3,6 @@
 Until `down`, a Compose container is only stopped, and the networks stay with it (`markers.kept_containers`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import aclosing, suppress
 from pathlib import Path

@@ -13,8 +13,6 @@ belongs to a cluster. It takes precedence over Compose's labels, which a cluster
 accepts it.
 """
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from swarmtui.engine.api import Engine

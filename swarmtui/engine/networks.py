@@ -4,8 +4,6 @@ With `uses_compose_names`, a network gets the name that Compose would give it. I
 already has that name, a name that contains the cluster's ID is used instead.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import secrets

@@ -3,8 +3,6 @@
 python -m swarmtui.engine.node_cleanup ENGINE NODE_DIRECTORY CLUSTER_ID NODE_ID RUN
 """
 
-from __future__ import annotations
-
 import sys
 from functools import partial
 from pathlib import Path

@@ -5,8 +5,6 @@ processes. Another run is Docker Compose, another checkout or a temporary cluste
 (`database_signs`) is shared with a warning. This module only decides; `agent.containers.data_uses` gathers the facts.
 """
 
-from __future__ import annotations
-
 import enum
 import re
 import shlex

@@ -4,8 +4,6 @@ The engine learns of the kill and of the container's exit in either order. If th
 `OOMKilled` is false, and only this event reports the kill.
 """
 
-from __future__ import annotations
-
 import json
 
 from swarmtui.engine.responses import parse_json_object

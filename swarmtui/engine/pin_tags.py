@@ -5,8 +5,6 @@ every engine. Each pin therefore has a name of its own, such as `localhost/swarm
 With `localhost`, Docker and Podman spell the name alike, and a push cannot reach a public registry.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -3,8 +3,6 @@
 A node reads them for each pull and sends them only to the local engine. They are never stored.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -3,8 +3,6 @@
 python -m swarmtui.engine.removal ENGINE LABEL=VALUE…
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Reads an engine's responses: whole, line by line, or as frames of container output."""
 
-from __future__ import annotations
-
 import base64
 import json
 import socket

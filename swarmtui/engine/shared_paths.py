@@ -1,7 +1,5 @@
 """Asks whether an engine can mount a path of this machine. One in a VM or beside a devcontainer sees only some."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.engine.api import Engine, EngineRefused

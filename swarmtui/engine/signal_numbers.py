@@ -1,7 +1,5 @@
 """Converts a signal's name to the number that a container engine reports."""
 
-from __future__ import annotations
-
 import signal as signals
 
 _REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # Linux's numbers, which engines use on every platform

@@ -3,8 +3,6 @@
 A *place* is a file's path in the container, as opposed to its path on this machine.
 """
 
-from __future__ import annotations
-
 import os
 import posixpath
 from collections.abc import Iterable

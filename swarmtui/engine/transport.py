@@ -4,8 +4,6 @@ Requests use API version 1.41, the oldest with all required features. If the eng
 oldest version.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

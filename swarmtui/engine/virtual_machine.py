@@ -9,8 +9,6 @@ Only the engine's answers decide, because Linux can have such an engine too. It 
 - It binds a mounted file once, when the container is created (`agent.containers.reuse`).
 """
 
-from __future__ import annotations
-
 import hashlib
 import ipaddress
 import os

@@ -3,8 +3,6 @@
 A pre-vote does not raise the term. So a node that was cut off an hour ago asked about the same term as today's winner.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

@@ -8,8 +8,6 @@ Nodes report decisions, not messages. An event is therefore linked to its cause 
 received: a vote proves a request, a win proves its votes, and a task's record proves its node's report.
 """
 
-from __future__ import annotations
-
 import enum
 import math
 from bisect import bisect_left

@@ -1,7 +1,5 @@
 """Explains the whole cluster: its quorum, its leader and the effects of the last fault or drain."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.explain import rules

@@ -1,7 +1,5 @@
 """Words why a committed write changed nothing, for explanations and replays."""
 
-from __future__ import annotations
-
 from swarmtui.objects.no_effect import NoEffect, NoEffectCause
 
 CAUSE_TEXTS: dict[str, str] = {

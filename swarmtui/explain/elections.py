@@ -1,7 +1,5 @@
 """Explains elections: who won a term and why, and each vote and refusal."""
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence

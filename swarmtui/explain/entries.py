@@ -1,7 +1,5 @@
 """Explains a log entry: what it changed, how it was committed, who has it and what it overwrote."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 import attrs

@@ -3,8 +3,6 @@
 Events from older versions lack some fields, so `older_wording` reads their text.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from swarmtui.objects import older_wording

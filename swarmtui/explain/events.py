@@ -1,7 +1,5 @@
 """Explains an event and the rule behind it."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.explain import elections, rules

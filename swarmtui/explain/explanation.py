@@ -1,7 +1,5 @@
 """The `Explanation` type and its layout as text."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """The input to every explanation: what is known about a cluster at one moment."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 

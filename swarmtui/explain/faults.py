@@ -1,7 +1,5 @@
 """Finds the fault that made a node unreachable, from the host's events."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec import Struct

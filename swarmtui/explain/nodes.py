@@ -1,7 +1,5 @@
 """Explains a node: its role, vote and log, and whether it can receive tasks."""
 
-from __future__ import annotations
-
 import itertools
 
 from swarmtui.explain import elections, rules

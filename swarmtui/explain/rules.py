@@ -4,8 +4,6 @@
 "dissertation" is Ongaro's "Consensus: Bridging Theory and Practice". Rules without a source are not part of Raft.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import attrs

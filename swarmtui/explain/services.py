@@ -1,7 +1,5 @@
 """Explains a service's failing update and its placement, by running the scheduler's checks on every node."""
 
-from __future__ import annotations
-
 import shlex
 from collections import Counter
 from collections.abc import Mapping, Sequence

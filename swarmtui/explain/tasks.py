@@ -1,7 +1,5 @@
 """Explains a task: why it was created, why on that node, and what it is waiting for."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.explain import rules

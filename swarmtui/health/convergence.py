@@ -3,8 +3,6 @@
 A slot has converged when it runs a task with the service's current spec.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 
 from msgspec import Struct

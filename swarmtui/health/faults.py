@@ -4,8 +4,6 @@ The host reports the faults of nodes, links and pace, which `heal` ends. A pause
 status, and only `resume` ends that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """Sums up a list of problems in a word or two."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec import Struct

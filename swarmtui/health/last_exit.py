@@ -3,8 +3,6 @@
 Such exits are often no crash loop, because a check takes minutes to fail, or a server exits with 0 when it is stopped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.health.notes import HealthNote

@@ -4,8 +4,6 @@ A dead server and a finished breakpoint both leave a closed port, and only the u
 changes no headline, exit code or wait. A fact that a problem already states gets no note.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec import Struct

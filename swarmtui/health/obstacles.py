@@ -1,7 +1,5 @@
 """Finds the failing dependency that keeps a service's new tasks from starting."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Protocol
 

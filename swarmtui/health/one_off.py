@@ -1,7 +1,5 @@
 """Describes the service of a one-off command on a Docker swarm. No advice may make it run again."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.health.notes import HealthNote

@@ -1,7 +1,5 @@
 """Collects the facts for the list of problems from one poll of a local cluster or a Docker swarm."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

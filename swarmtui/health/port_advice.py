@@ -1,7 +1,5 @@
 """Says what to do about a taken port, and about the processes that wait because of one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from swarmtui.objects.addresses import as_variable_name

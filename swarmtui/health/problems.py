@@ -4,8 +4,6 @@
 local cluster and a Docker swarm. Whether a problem also fails a command is decided in `readiness`.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterator, Mapping, Sequence
 

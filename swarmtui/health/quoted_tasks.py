@@ -3,8 +3,6 @@
 The crash of an earlier version must not be quoted: the user would conclude that the correction was not applied.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from swarmtui.objects.health import is_unhealthy

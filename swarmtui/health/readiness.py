@@ -9,8 +9,6 @@ A replica is healthy when its node runs, it is not paused, and it passes its hea
 run for HEALTHY_AFTER_S, as for `depends_on`. A server that has exited has not completed, whatever its exit code.
 """
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from swarmtui.health.troubles import Trouble, TroubleKind, exited_server_trouble, explain_delay

@@ -1,7 +1,5 @@
 """Describes a slot's progress in words, for the display of a waiting command."""
 
-from __future__ import annotations
-
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.account import SlotAccount

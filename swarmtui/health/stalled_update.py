@@ -9,8 +9,6 @@ other task has been starting or stopping for the update's `delay` plus STALLED_A
 A write of the same spec erases the update's status, but does not restart the updater. Such an update gets only a note.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from swarmtui.health.convergence import Convergence

@@ -1,7 +1,5 @@
 """Describes what a poll of the cluster found. The classes are public, and have the fields of the JSON output."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 import attrs

@@ -4,8 +4,6 @@ Such a service has no failed task: it is stopped, removed, scaled to 0 or change
 that fail, and those that the cluster repeats, as after a node has died, are left to the service's verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec import Struct

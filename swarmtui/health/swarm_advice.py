@@ -6,8 +6,6 @@ A rollback of a migration would run the previous one again, and leave a stack th
 old schema, so it is never advised.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

@@ -10,8 +10,6 @@ A *migration* is a service that another needs to complete. Running is not enough
 One that Docker has stopped for its health check has failed, whatever its exit code, but that is never assumed.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Collection, Mapping

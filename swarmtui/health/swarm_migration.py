@@ -6,8 +6,6 @@ exits with 0. Only its container tells that from a success.
 Docker does not replace a job's task if its node goes down, and lists it as running for another 24 hours.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from swarmtui.health.troubles import Trouble, TroubleKind, Wording

@@ -18,8 +18,6 @@ Docker lists only the last few tasks of a slot, so the failures of a version may
 A migration gets MIGRATION in place of GOOD, because its rollback runs the previous migration again.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Sequence
 from datetime import UTC, datetime

@@ -4,8 +4,6 @@ The manual defines each kind, under "Status words". A rollback is reported only 
 A service that is still starting, or is stopped, has no trouble.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterable, Sequence
 

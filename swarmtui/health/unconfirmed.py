@@ -5,8 +5,6 @@ then, once the node has reported. Until then these tasks are *unconfirmed*. `sta
 preparing, so they have neither started nor failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 import attrs

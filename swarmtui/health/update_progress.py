@@ -1,7 +1,5 @@
 """Says how far a service's rolling update or rollback is, for the console and `status`."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterable
 

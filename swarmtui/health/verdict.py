@@ -4,8 +4,6 @@ Commands, the Python API, the pytest plugin and the console all judge a service 
 each of them waits for. A verdict does not depend on the time, so the console can keep it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 

@@ -5,8 +5,6 @@ of its ports is known to fail or may be about to. A migration must have complete
 must not be stopped or gone.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping, Sequence
 

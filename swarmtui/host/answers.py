@@ -1,7 +1,5 @@
 """Handles the calls that the host serves; `wire.calls.ALLOWED` says which callers may make each call."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from pathlib import Path
 from typing import Any, Protocol

@@ -7,8 +7,6 @@ Each task is asked once, and its node kills it after its own grace period. If no
 order continues without the task, which stops with its node at the latest.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable
 

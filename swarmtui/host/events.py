@@ -1,7 +1,5 @@
 """Keeps the host's events in a bounded ring buffer. They have the same format as node events."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import AsyncIterator, Callable
 from time import time as wall_time

@@ -1,7 +1,5 @@
 """Describes a change of the fault table as events. The console's history is written from their fields."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from swarmtui.host.faults import Fault, FaultTable

@@ -12,8 +12,6 @@ Every network fault also has a `TrafficRule`, which the host applies to tasks. F
 The caller supplies all times, in seconds since the epoch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import attrs

@@ -5,8 +5,6 @@ the most recent, and neither a leader nor a quorum is needed. If every manager i
 known view.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, MutableMapping
 from functools import partial
 from typing import Any, Protocol

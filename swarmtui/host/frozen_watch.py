@@ -1,7 +1,5 @@
 """Finds the tasks that another program has paused, for the host's report. It polls only when a report is asked for."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from functools import partial

@@ -9,8 +9,6 @@ and restarted (`retries`); only a shutdown request or the loss of the directory 
 host: if its process is suspended, the cluster carries on without elections or rescheduling.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

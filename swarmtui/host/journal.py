@@ -1,7 +1,5 @@
 """Writes the host's journal of events, nodes, faults and records, and serves the journals of all local nodes."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import AsyncIterator, Callable, Iterator

@@ -1,7 +1,5 @@
 """How a host that was started early learns its directory. `commands.machine.early_host` describes the steps."""
 
-from __future__ import annotations
-
 import os
 import select
 import socket

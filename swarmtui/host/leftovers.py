@@ -4,8 +4,6 @@ The host records its running nodes in `processes.json`, with pid, start time and
 anything, it kills the listed processes that are still alive, and every process whose SWARMTUI_TASK names this cluster.
 """
 
-from __future__ import annotations
-
 import json
 import signal
 from collections.abc import Callable, Iterable, Mapping

@@ -1,7 +1,5 @@
 """Writes `host.log` (events and the host's standard error), and limits the size of each node's `node.log`."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import time

@@ -5,8 +5,6 @@ reason in the last line of host.log. Slow imports are delayed until the lock is 
 before its directory was known (`late_directory`).
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import signal

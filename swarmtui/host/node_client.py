@@ -3,8 +3,6 @@
 A handshake costs only milliseconds and calls are rare, so only the record watches keep a connection open.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial

@@ -6,8 +6,6 @@ The table is the source of truth for link faults. A node receives its link fault
 and each change is resent until the node confirms it. Consensus and the dispatcher are never told of faults.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence

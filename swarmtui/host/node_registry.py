@@ -1,7 +1,5 @@
 """Adds, removes and readdresses local nodes. Changes are made one at a time, and saved before any node is notified."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import TypeVar, TypeVarTuple
 

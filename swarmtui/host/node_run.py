@@ -1,7 +1,5 @@
 """One run of a node process: starts it, retrying if the system is out of resources, and interprets its exit status."""
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

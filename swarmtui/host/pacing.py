@@ -1,7 +1,5 @@
 """Slows the nodes down gradually for slow motion, and ends it when the command that requested it exits."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Awaitable, Callable
 

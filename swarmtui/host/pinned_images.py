@@ -5,8 +5,6 @@ managers replay their logs. So a tag is added as soon as that view needs it, but
 has confirmed that no service does. Tags outlive `down`.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import aclosing

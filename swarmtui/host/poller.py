@@ -1,7 +1,5 @@
 """Polls the tasks repeatedly, and lets any number of callers share the next poll."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Awaitable, Callable
 

@@ -1,7 +1,5 @@
 """Runs the host once it holds the lock: sets up logging and signals, and reports fatal errors."""
 
-from __future__ import annotations
-
 import signal
 import socket
 import traceback

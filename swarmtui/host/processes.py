@@ -4,8 +4,6 @@ A node's processes are its descendants, plus processes that left the tree but ha
 (`agent.task.sweep`). psutil compares the pid and start time before each signal, so a reused pid is never signalled.
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable, Collection, Sequence
 from typing import Protocol

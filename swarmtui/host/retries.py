@@ -1,7 +1,5 @@
 """Reports and retries the host's background work when it fails, because all nodes would stop if the host exited."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import traceback

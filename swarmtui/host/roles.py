@@ -8,8 +8,6 @@ host carries the change out because it holds the certificate authority's key. It
 lagging follower cannot bring back a past role. A stopped node finds its new files when it starts.
 """
 
-from __future__ import annotations
-
 from typing import Protocol
 
 import trio

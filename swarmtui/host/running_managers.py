@@ -1,7 +1,5 @@
 """Reads and writes the store for the host, through whichever of this machine's managers are running."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 import attrs

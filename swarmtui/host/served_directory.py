@@ -1,7 +1,5 @@
 """Detects a renamed or deleted cluster directory, and restores the files that commands use to find the host."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 from collections.abc import Callable

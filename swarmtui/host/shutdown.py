@@ -1,7 +1,5 @@
 """Shuts the cluster down, first recording the shutdown in the Raft log so that stopped tasks do not count as failed."""
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 from collections.abc import Awaitable, Callable, Iterable

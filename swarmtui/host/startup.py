@@ -1,7 +1,5 @@
 """Prepares the store of a cluster that has started again: holds its services, and clears its `shutting_down` flag."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from time import time as wall_time

@@ -12,8 +12,6 @@ can reread the disk. It is restarted only a few times.
 Operations on one node are idempotent and run one at a time, except that a kill never waits.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import signal

@@ -3,8 +3,6 @@
 Each write updates those subsets, so that the watchers of ports never go through the tasks that do not concern them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, MutableMapping, ValuesView
 
 from swarmtui.objects.addresses import slot_port

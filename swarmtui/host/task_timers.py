@@ -4,8 +4,6 @@ The client signals the tasks itself, and the host only keeps the time. These fau
 `heal` and `undo` do not end them. A task that was started, resumed or removed meanwhile is left alone.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from contextlib import suppress

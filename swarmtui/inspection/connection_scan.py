@@ -1,7 +1,5 @@
 """Finds the open connections to some ports of this machine. All methods block."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection
 from ipaddress import ip_address

@@ -1,7 +1,5 @@
 """Reads a container's resource usage from the engine's statistics."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 Their records still say that they run, so this asks the system and the container engine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import aclosing, suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Remembers who holds a port, for those who ask often."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The *holder* of a port, which is the program that listens on it, and the words for it in every message."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from msgspec import Struct

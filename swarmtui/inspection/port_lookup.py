@@ -1,7 +1,5 @@
 """Finds who holds a port. The agent, the host and the commands all ask here."""
 
-from __future__ import annotations
-
 import pwd
 from collections.abc import Iterable
 from contextlib import suppress

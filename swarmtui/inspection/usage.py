@@ -4,8 +4,6 @@ Shared memory is divided among its users (PSS) where the system supports that, b
 theirs.
 """
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from collections.abc import Iterable, Mapping

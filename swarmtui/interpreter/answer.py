@@ -1,7 +1,5 @@
 """The result of a command whose output was captured."""
 
-from __future__ import annotations
-
 import attrs
 
 

@@ -1,7 +1,5 @@
 """Runs a command for the console or a lesson and captures its output."""
 
-from __future__ import annotations
-
 import io
 import os
 from collections.abc import Awaitable, Callable, Sequence

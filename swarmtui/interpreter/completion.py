@@ -3,8 +3,6 @@
 Commands and options come from the index, and object names from the selected cluster (`completion_names`).
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence

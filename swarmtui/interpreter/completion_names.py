@@ -1,7 +1,5 @@
 """Fetches names from a running cluster for completion. Slow imports are delayed until a cluster seems to be running."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """The commands and options of `docker compose` that swarmtui refuses, each with what to do instead."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 COMMANDS: Mapping[str, str] = {

@@ -3,8 +3,6 @@
 They are the hidden and the renamed flags in docker/compose 5, cmd/compose/ and cmd/compatibility/.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from swarmtui.commands.index import IndexedCommand, IndexedParameter

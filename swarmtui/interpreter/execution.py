@@ -1,7 +1,5 @@
 """Runs a parsed command, the same way for the shell and the console."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Parses the options that precede the command, as in `swarmtui -f compose.yaml -p shop up`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from swarmtui.commands.index import COMMON, IndexedParameter

@@ -5,8 +5,6 @@ that a typo gets a suggestion; click then parses the options of that one command
 imports the command itself only if a parameter has its own `reader`.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Mapping, Sequence
 from itertools import islice

@@ -1,7 +1,5 @@
 """Formats `--help` from the command index."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Mapping
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Rewords "no such service" if the name is that of a manual job, which only the project's file knows."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, Reworded
 from swarmtui.commands.query.targets import UnknownTarget

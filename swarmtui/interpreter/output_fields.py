@@ -4,8 +4,6 @@ A template is checked against them before the command starts, so that a misspelt
 that is not listed here has its template checked when it prints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

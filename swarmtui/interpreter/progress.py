@@ -4,8 +4,6 @@ A terminal gets a block of lines at the bottom, which is redrawn in place. The b
 size, because a line that has wrapped or scrolled away cannot be erased. A pipe gets one line for each change.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Mapping, Sequence

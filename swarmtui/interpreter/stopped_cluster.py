@@ -5,8 +5,6 @@ with Compose. After `up`, the stopped containers and their output remain until `
 remains.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Sets up the standard streams and handles closed pipes."""
 
-from __future__ import annotations
-
 import io
 import os
 import select

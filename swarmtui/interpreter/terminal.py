@@ -4,8 +4,6 @@ On a terminal, tables are truncated to its width, and all escape sequences excep
 (`screen_text`). A pipe or file gets the output unchanged.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

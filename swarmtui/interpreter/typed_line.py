@@ -1,7 +1,5 @@
 """Splits the console's `:` line into commands. It has a shell's quotes, `;` and `&&`, but no pipes or expansion."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from swarmtui.interpreter.grammar import UsageProblem, split_line

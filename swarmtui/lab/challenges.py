@@ -1,7 +1,5 @@
 """Challenges: one rule is off, and the student causes a violation in as few moves as possible."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import attrs

@@ -1,7 +1,5 @@
 """The lab's client: its requests and their outcomes."""
 
-from __future__ import annotations
-
 import enum
 import math
 

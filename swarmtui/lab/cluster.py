@@ -1,7 +1,5 @@
 """The lab's nodes and the messages in flight between them. Nothing happens except through a move."""
 
-from __future__ import annotations
-
 from swarmtui.lab.client import LabClient, LabRequest, RequestOutcome
 from swarmtui.lab.judge import Judge
 from swarmtui.lab.narration import LabEvent, LabEventKind, Receipt, name_and_fields

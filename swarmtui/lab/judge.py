@@ -4,8 +4,6 @@ The simulator also checks causes, such as a reply that is sent before the disk i
 out: they would fail as soon as a rule is off, before any harm is visible.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Parses and performs moves. Each returns a sentence about what happened; an invalid move changes nothing."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 

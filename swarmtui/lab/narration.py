@@ -1,7 +1,5 @@
 """Describes messages with the names of the paper's Figure 2, and explains what a receiver did and why."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """One node of the lab: a Raft core, a simulated disk and a state machine with a single variable, x."""
 
-from __future__ import annotations
-
 import random
 
 from swarmtui.raft.configuration import Configuration, encode_configuration

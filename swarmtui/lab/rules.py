@@ -1,7 +1,5 @@
 """The safety rules that the lab can switch off. Each has a subclass of the core with exactly that bug."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

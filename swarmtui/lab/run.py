@@ -4,8 +4,6 @@ A position is the number of moves played. A page is a caption of a scene togethe
 Two moves are handled here: `mark` saves the cluster's state, and `rewind` returns to the state that was saved last.
 """
 
-from __future__ import annotations
-
 import copy
 import pickle
 from contextlib import suppress

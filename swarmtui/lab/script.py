@@ -4,8 +4,6 @@ A comment is the caption of the moves that follow it. A comment above the settin
 that starts with `[on]` is shown only while all rules are on. `[off]` means the opposite.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from importlib import resources
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Decides whether a student has typed the right answer, alone or in a phrase such as "term 3" or "No, it can't"."""
 
-from __future__ import annotations
-
 import re
 
 NUMBER_WORDS = (

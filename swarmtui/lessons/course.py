@@ -1,7 +1,5 @@
 """Tracks a student's progress through a lesson's pages. Going back never reruns a step."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from itertools import zip_longest
 

@@ -3,8 +3,6 @@
 A definition uses only words above it, and fits beside its word on a screen of 80 columns.
 """
 
-from __future__ import annotations
-
 SERVICE_WORDS = {
     "node": "a machine of the cluster, or a process that stands for one",
     "service": "a program, and how many copies (replicas) of it should run",

@@ -1,7 +1,5 @@
 """The data model of a lesson. Text, commands and conditions may contain `{name}` placeholders."""
 
-from __future__ import annotations
-
 import enum
 
 import attrs

@@ -1,7 +1,5 @@
 """Parses a lesson file and reports all errors together, with line numbers."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections import Counter

@@ -1,7 +1,5 @@
 """Says in plain words what a lesson needs of a cluster that the student has changed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

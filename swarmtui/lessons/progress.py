@@ -1,7 +1,5 @@
 """Remembers which built-in lessons the user has done, in a file with one name on each line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.datadir.user_state import state_directory

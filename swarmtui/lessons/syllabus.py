@@ -3,8 +3,6 @@
 A lesson's number is not its place in this order. It comes from its file name, and never changes.
 """
 
-from __future__ import annotations
-
 PARTS = {
     "Basics": (
         "why-replicate",

@@ -1,7 +1,5 @@
 """Defines the variables that a lesson can show or test, such as `leader` and `n2.term`."""
 
-from __future__ import annotations
-
 import operator
 import re
 from collections.abc import Iterable, Mapping, Sequence

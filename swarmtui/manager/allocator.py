@@ -4,8 +4,6 @@ Tasks currently need none, because each node chooses its own ports. The orchestr
 which saves one consensus round per task. This loop only handles tasks that other writers create as NEW.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler

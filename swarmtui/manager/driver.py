@@ -5,8 +5,6 @@ If a shared transaction fails, each of its keys is reconciled again in a transac
 decision cannot block the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import attrs

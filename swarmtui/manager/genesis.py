@@ -3,8 +3,6 @@
 Once the Cluster record exists the manifest is ignored, so a node that is removed later stays removed.
 """
 
-from __future__ import annotations
-
 from swarmtui.objects.manifest import Manifest, node_record
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Transaction
 from swarmtui.objects.records import Cluster, Node

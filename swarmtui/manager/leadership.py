@@ -1,7 +1,5 @@
 """The manager's interface to its node: the store, proposals and agent sessions. `node` and `sim` implement it."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 import attrs

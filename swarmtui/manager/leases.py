@@ -6,8 +6,6 @@ during a cluster shutdown. A lease can therefore expire late but never early. Th
 requested the renewal, so it always considers the lease expired before the leader does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import ClassVar
 

@@ -8,8 +8,6 @@
 - `deadline` is when to call `reconcile` again even if nothing else happens.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from swarmtui.manager.allocator import Allocator

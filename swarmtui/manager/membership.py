@@ -3,8 +3,6 @@
 A node is a Raft member while it is a manager. Its member ID is derived from its node ID (`objects.membership`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Protocol
 

@@ -6,8 +6,6 @@ stops the old tasks. A paused, unknown or disconnected node keeps its tasks.
 An ORPHANED task is one whose node is not expected to report its end any more. The state is Docker's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import ClassVar
 

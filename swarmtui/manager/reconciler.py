@@ -8,8 +8,6 @@ Long computations are generators that yield None every `BATCH_SIZE` items, so th
 heartbeats through. A change that arrives during a pause makes its key dirty again.
 """
 
-from __future__ import annotations
-
 import abc
 from collections.abc import Callable, Generator, Iterable, Iterator
 from typing import ClassVar

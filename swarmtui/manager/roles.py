@@ -14,8 +14,6 @@ Like Raft, this loop makes one change at a time. A refused request is logged onc
 leadership handover is retried with longer delays, because each attempt blocks writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import ClassVar
 

@@ -4,8 +4,6 @@ One task runs the control loops, and sleeps until a store change, an agent's mes
 Every proposal, probe and leadership confirmation runs in a short task of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 import trio

@@ -7,8 +7,6 @@ with the reason in its status, and is retried only when a node or the cluster ch
 A pending task that is told to stop has no agent to report that, so the scheduler marks it SHUTDOWN.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar

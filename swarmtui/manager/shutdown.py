@@ -4,8 +4,6 @@ The flag is in the Cluster record, so it survives leader changes and power loss.
 then reconciles all services.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.manager.reconciler import get_cluster

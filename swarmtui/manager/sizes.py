@@ -1,7 +1,5 @@
 """Estimates an operation's size, to stay under the transaction limit without encoding it twice."""
 
-from __future__ import annotations
-
 from swarmtui.objects.operations import OPERATIONS_MAX, TRANSACTION_BYTES_MAX, Advance, Create, Operation, Update
 from swarmtui.objects.programs import texts_of
 from swarmtui.objects.records import Node, Task

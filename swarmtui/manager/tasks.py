@@ -1,7 +1,5 @@
 """Finds, creates and names tasks for the leader. `objects.slots` says what their states mean."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.manager.allocator import pending_status

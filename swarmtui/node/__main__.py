@@ -7,8 +7,6 @@ directory is unusable (the last line of output says why), 5 after a failed disk 
 and 1 for any other error, such as a violated invariant.
 """
 
-from __future__ import annotations
-
 import gc
 import logging
 import sys

@@ -9,8 +9,6 @@ still runs, it redirects the worker. Otherwise the worker cannot find the leader
 marked down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Writes a node's events, status and latest log entries to its journal."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The nursery opens once the leader's first entry is applied. Stepping down cancel
 loops of two terms never overlap.
 """
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Awaitable, Callable

@@ -4,8 +4,6 @@ The two differ because a node gets a new member ID each time it is promoted (`ob
 translated to node IDs. The role manager's requests are translated to member IDs.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.manager.membership import AddMember, Membership, MembershipRequest, Memberships, RemoveMember

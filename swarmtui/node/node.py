@@ -4,8 +4,6 @@ At startup, link faults are applied and the log is recovered before the port ope
 transferred before the tasks are stopped.
 """
 
-from __future__ import annotations
-
 import errno
 import time
 from collections.abc import Callable

@@ -4,8 +4,6 @@ The pipe is the node's standard input. The host (the nodes' parent process) hold
 however the host exits, and no node outlives it. The first line is a `Handover` in JSON.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

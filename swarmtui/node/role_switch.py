@@ -4,8 +4,6 @@ The node's directory determines its role. The exception is a member that Raft ha
 and continues as a worker. Its log is deleted only after the leader, and then the host, have recorded the demotion.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Starts a node from its directory: opens storage, builds the parts and runs them."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Mapping

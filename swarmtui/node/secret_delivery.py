@@ -1,7 +1,5 @@
 """Delivers a secret or config to an agent, only if a live task on that node references it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.datadir.layout import NodeLayout

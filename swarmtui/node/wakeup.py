@@ -1,7 +1,5 @@
 """Two synchronization primitives: a coalescing wake-up signal and a one-shot promise."""
 
-from __future__ import annotations
-
 from typing import Generic, TypeVar
 
 import trio

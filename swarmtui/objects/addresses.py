@@ -1,7 +1,5 @@
 """Computes the addresses and ports at which services are reached."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Reads why a task is in its state, and describes that briefly. Code decides by the cause, never by a status's text."""
 
-from __future__ import annotations
-
 from swarmtui.objects import older_wording
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.states import TaskCause

@@ -3,8 +3,6 @@
 Such a container is reused after a restart and keeps running while unhealthy. The engine also logs its output.
 """
 
-from __future__ import annotations
-
 from pathlib import PurePosixPath
 
 from swarmtui.objects.records import Task

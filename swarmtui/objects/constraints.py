@@ -5,8 +5,6 @@ node.labels.NAME and engine.labels.NAME. Values are compared case-insensitively.
 an unknown key matches no node, even with `!=`.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Iterable, Iterator

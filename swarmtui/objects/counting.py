@@ -4,8 +4,6 @@ As in Docker, a task counts as running if both its state and its desired state a
 store keeps the last reported states of a down node's tasks.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable
 

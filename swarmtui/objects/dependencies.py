@@ -9,8 +9,6 @@ exist, wants no tasks or runs on a schedule counts as met. The exception is a re
 that the user has stopped: it is met only if its tasks did complete.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Collection, Iterable, Mapping
 

@@ -1,7 +1,5 @@
 """Defines how far `watch` has come with an edit, for the console. This is no part of the replicated state."""
 
-from __future__ import annotations
-
 import enum
 
 import attrs

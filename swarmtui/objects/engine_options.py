@@ -6,8 +6,6 @@ when it creates the container. A few options name another service, which the age
 that service's container.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 An entry's line in the log quotes users' keys and values, so nothing may be concluded from its words.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import attrs

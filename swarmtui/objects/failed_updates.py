@@ -1,7 +1,5 @@
 """Keeps a restart of the cluster from giving every replica the version with which an update has failed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.objects.dependencies import names_to_complete

@@ -1,7 +1,5 @@
 """The labels that record which file a service came from."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.objects.records import Service

@@ -5,8 +5,6 @@
 8000:8000     the program itself listens on 8000, without a proxy, so only one task can run
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.objects.records import Service

@@ -1,7 +1,5 @@
 """Defines the kinds and timing of health checks, and when a task counts as unhealthy."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Generates object IDs in Docker's format: 25 base-36 characters."""
 
-from __future__ import annotations
-
 import secrets
 
 ID_LENGTH = 25

@@ -1,7 +1,5 @@
 """Computes the label that a process service shows in the IMAGE column."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from pathlib import PurePath

@@ -10,8 +10,6 @@ If a pinned image is gone all the same, a task runs the image of that name inste
 name most likely stands for the version that is being undone.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.objects.records import Service

@@ -5,8 +5,6 @@ when it is created, and when its task spec or replica count changes. A scheduled
 `restart` and `service update --force` start a run of either kind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import attrs

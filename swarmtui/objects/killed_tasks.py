@@ -1,7 +1,5 @@
 """Finds the killed tasks that nothing will replace, because their restart policy says so."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from swarmtui.objects.causes import was_lost_in_restart

@@ -1,7 +1,5 @@
 """Fits users' keys and values into a line of the displayed log."""
 
-from __future__ import annotations
-
 import codecs
 
 LINE_LENGTH_MAX = 200  # characters

@@ -1,7 +1,5 @@
 """Says what a key under `locks/` stands for. `client.locks.claim` has the rules by which clients write these keys."""
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from swarmtui.objects.operations import LEASE_HOLDER_LENGTH_MAX

@@ -4,8 +4,6 @@ The settings are read once, at creation. When a local node joins, leaves, or cha
 rewrites that node's `node.json` and then `cluster.json`. Raft membership comes only from the replicated log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Decides whether a task matches its service's current spec. Managers and waiting commands share this rule."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 import attrs

@@ -5,8 +5,6 @@ becomes a new member, `ID.1`, `ID.2` and so on (swarmkit draws a random Raft ID 
 name keep using the node ID.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 TERMS_SKIPPED = 1_000_000  # by a forced new cluster; covers eleven days of missed elections at one per second

@@ -1,7 +1,5 @@
 """Marks a service on a Docker swarm that another needs to complete. Docker does not store `depends_on`."""
 
-from __future__ import annotations
-
 from swarmtui.objects.records import Service
 
 MIGRATION_LABEL = "swarmtui.migration"  # a service label, which a deploy sets

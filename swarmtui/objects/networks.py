@@ -1,7 +1,5 @@
 """Defines the networks of a project and how a container is attached to them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import attrs

@@ -1,7 +1,5 @@
 """Defines why a committed write changed nothing. This is only for display, and no part of the replicated state."""
 
-from __future__ import annotations
-
 import enum
 
 import attrs

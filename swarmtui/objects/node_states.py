@@ -1,7 +1,5 @@
 """Says whether a node can keep its tasks. A node of None has been removed."""
 
-from __future__ import annotations
-
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeState
 

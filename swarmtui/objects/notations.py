@@ -1,7 +1,5 @@
 """Validates names, addresses, signals and counts. Each function raises a ValueError that says what is valid."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 import signal

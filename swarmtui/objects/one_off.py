@@ -1,7 +1,5 @@
 """Marks the service that `run` creates on a Docker swarm. Its result belongs to that command, and is no problem."""
 
-from __future__ import annotations
-
 from swarmtui.objects.records import Service, TaskStatus
 from swarmtui.objects.states import TaskState
 

@@ -4,8 +4,6 @@ This is the only place that knows which fields of a spec hold commands, variable
 changes all of them, as to move ports or to hide values, uses `programs_of` and `with_programs`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from enum import Enum, auto
 

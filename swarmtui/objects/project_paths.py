@@ -4,8 +4,6 @@ These are a process's working directory, and a container's bind sources and boun
 at the project's directory. Paths inside commands and variables are never changed.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path

@@ -3,8 +3,6 @@
 Each parser raises a ValueError that says what is valid. The caller adds the name of the key or option.
 """
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal, InvalidOperation
 

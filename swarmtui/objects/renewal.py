@@ -8,8 +8,6 @@ They are written in the same transaction that replaces the tasks. If they were w
 then refused or interrupted, a later restart would unexpectedly lose the container's files.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import attrs

@@ -3,8 +3,6 @@
 Only a leader can record that a task has ended. Without one, the records would show a dead process as running.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import attrs

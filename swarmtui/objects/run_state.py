@@ -12,8 +12,6 @@
 Logs, snapshots and messages hold the state as three flags, which is the form that every release reads.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Computes when a schedule such as `0 3 * * *` is due. `cronsim` follows Debian's cron, also across DST changes."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ A stored value never changes: a new value is a new record with the same name and
 a record by ID, so a new value outdates tasks like any other spec change, and a rollback restores the old value.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Callable, Iterable, Iterator

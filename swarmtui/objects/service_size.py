@@ -1,7 +1,5 @@
 """The limit on a service's size, which the leader enforces and `config` checks beforehand."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.objects.encoding import codec

@@ -3,8 +3,6 @@
 Programs that also read credentials have no wildcard for their prefix: `CODEX_API_KEY` may be the application's own.
 """
 
-from __future__ import annotations
-
 import re
 
 _PATTERNS = (

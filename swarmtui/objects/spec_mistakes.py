@@ -4,8 +4,6 @@ A mistake is certain from the spec alone. A missing program, or a label that no 
 flag, a file or the Engine API may allow less than these rules do. `client.checks` applies them to each change.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Callable, Iterator

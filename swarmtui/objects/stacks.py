@@ -1,7 +1,5 @@
 """Groups services into stacks. As in Docker, a stack is only a label and a name prefix."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import attrs

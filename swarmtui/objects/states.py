@@ -4,8 +4,6 @@ The task states have Docker's numbers, and their order matters: a task's observe
 The store's `Advance` operation relies on that alone, so status reports never conflict with the managers' decisions.
 """
 
-from __future__ import annotations
-
 import enum
 
 

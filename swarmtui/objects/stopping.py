@@ -1,7 +1,5 @@
 """How long a graceful stop can take. Whoever waits for one derives its limit from here, not from a fixed number."""
 
-from __future__ import annotations
-
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import ContainerSpec
 

@@ -5,8 +5,6 @@ The fields are Docker's (swarmkit template/context.go), plus `Task.Port`. Also s
 are validated when a spec is submitted, and expanded by the agent when it prepares a task.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

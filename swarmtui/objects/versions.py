@@ -1,7 +1,5 @@
 """Names the versions of a service. Equal settings get the same name, so a rollback restores the old name."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

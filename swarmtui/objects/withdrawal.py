@@ -1,7 +1,5 @@
 """Ends tasks that have not started, so that the leader replaces them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Transaction

@@ -3,8 +3,6 @@
 No shell runs the command, so shell operators such as `&&` are rejected with a hint to use `sh -c`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

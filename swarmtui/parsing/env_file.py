@@ -10,8 +10,6 @@ A quoted value may span several lines. In a reference, the shell's value takes p
 statement is skipped and reported with its line, and the caller decides whether that is an error.
 """
 
-from __future__ import annotations
-
 import re
 from collections import ChainMap
 from collections.abc import Mapping

@@ -9,8 +9,6 @@
 The text after an operator may contain variables and pairs of braces, and is evaluated only if it is used.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -4,8 +4,6 @@ Every format is parsed into a tree of `Located`, so that an error still names th
 been merged, extended and included.
 """
 
-from __future__ import annotations
-
 import enum
 import posixpath
 import re

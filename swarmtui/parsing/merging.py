@@ -7,8 +7,6 @@ nothing. `_RULES` has the exceptions, by path. In the lists in `_IDENTITIES`, an
 or includes the result does not inherit them.
 """
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Callable, Mapping
 from functools import partial

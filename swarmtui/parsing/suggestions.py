@@ -1,7 +1,5 @@
 """Suggests the closest valid name for a misspelled one."""
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Callable, Iterable
 from functools import partial

@@ -4,8 +4,6 @@ A `FileTable` knows its path (`services.web.deploy`), so each error names the fu
 `Problems` while parsing continues with defaults, so that all errors of a file are reported together.
 """
 
-from __future__ import annotations
-
 import enum
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping

@@ -3,8 +3,6 @@
 `tomllib` does not report the lines of values, so a separate scan of the text finds them.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Mapping

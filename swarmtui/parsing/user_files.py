@@ -3,8 +3,6 @@
 A `.env` may be a named pipe that a password manager fills on demand, a pipe without a writer, or even a device.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import re

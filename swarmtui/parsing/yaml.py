@@ -4,8 +4,6 @@ ruamel.yaml only builds the node tree. This module converts the scalars, because
 numbers and dates. The library is imported on first use, to keep startup fast.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import lru_cache

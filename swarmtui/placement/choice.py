@@ -1,7 +1,5 @@
 """Chooses a node for a task by combining filters, ranking and placement preferences."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from swarmtui.objects.constraints import is_label_key, node_attribute

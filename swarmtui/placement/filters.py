@@ -8,8 +8,6 @@ A node is reported under the first filter that it fails. Filters apply only when
 texts in `tests/explain/test_tasks.py`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 

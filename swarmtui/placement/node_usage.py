@@ -4,8 +4,6 @@ As in swarmkit (manager/scheduler/nodeinfo.go), a task that is meant to stop no 
 reservations count until it has stopped. A global task counts only once it is assigned, although it has its node before.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 

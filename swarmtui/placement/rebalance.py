@@ -4,8 +4,6 @@ Each step takes a task from the fullest node and asks where the scheduler would 
 spread becomes more even, so a difference of one task is left alone and a second rebalance does nothing.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 

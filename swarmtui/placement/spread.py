@@ -5,8 +5,6 @@ empty value. A task follows the branch with the fewest tasks of its service, ski
 leaf, nodes are ranked by fewest recent failures, then fewest tasks of the service, then fewest tasks.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable, Iterable, Sequence
 from typing import Generic, TypeVar

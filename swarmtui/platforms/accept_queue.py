@@ -1,7 +1,5 @@
 """Reads a listener's queue: the connections that the kernel has opened, and the program has not accepted yet."""
 
-from __future__ import annotations
-
 import select
 import socket
 import struct

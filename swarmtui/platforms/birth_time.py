@@ -1,7 +1,5 @@
 """Reads when a file or directory was created. Python's `os.stat` does not report this on Linux."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import struct

@@ -4,8 +4,6 @@ On Linux, `sock_diag` gives a socket's inode, which is then searched for among t
 interface, psutil lists the sockets of one process at a time, because macOS shows all at once only to root.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Collection, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Finds the container that a process runs in. Linux only: elsewhere, containers run in a virtual machine."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Describes how file watching differs between Linux, WSL and macOS."""
 
-from __future__ import annotations
-
 import os
 import sys
 

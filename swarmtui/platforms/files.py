@@ -1,7 +1,5 @@
 """Operations on open files that differ between systems. All raise OSError."""
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

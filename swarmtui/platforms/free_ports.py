@@ -1,7 +1,5 @@
 """Finds a free port for a node, a lesson or a moved port. `commands.ports.moved.reservations` keeps it free."""
 
-from __future__ import annotations
-
 import errno
 import os
 import random

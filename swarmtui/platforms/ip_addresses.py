@@ -1,7 +1,5 @@
 """Gives one spelling to the addresses that the systems report for sockets."""
 
-from __future__ import annotations
-
 import ipaddress
 
 

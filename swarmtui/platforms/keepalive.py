@@ -1,7 +1,5 @@
 """Makes the kernel close a TCP connection whose packets are being dropped."""
 
-from __future__ import annotations
-
 import socket
 import sys
 

@@ -3,8 +3,6 @@
 Every command imports this module, so it imports very little.
 """
 
-from __future__ import annotations
-
 import _socket
 import errno
 import os

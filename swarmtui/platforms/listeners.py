@@ -1,7 +1,5 @@
 """Finds the process that listens on a TCP port."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Parent and child features that only Linux has. Elsewhere these functions do nothing, and process 1 adopts orphans."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import sys

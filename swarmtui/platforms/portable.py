@@ -1,7 +1,5 @@
 """Processes on macOS, read with psutil. See `procfs` for what each function means."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Reads the TCP sockets of a process's network namespace from /proc. Finds none on other systems than Linux."""
 
-from __future__ import annotations
-
 import socket
 import struct
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """A snapshot of the system's processes, in the same form on every system."""
 
-from __future__ import annotations
-
 import os
 
 TICKS = os.sysconf("SC_CLK_TCK")  # per second

@@ -1,7 +1,5 @@
 """Reads the process table. `procfs` and `portable` define the same functions; `procfs` documents them."""
 
-from __future__ import annotations
-
 import sys
 
 from swarmtui.platforms.process_table import ProcessTable

@@ -1,7 +1,5 @@
 """Processes on Linux, read from /proc. Importing psutil would make every launcher slower to start and larger."""
 
-from __future__ import annotations
-
 import os
 
 from swarmtui.platforms.process_table import TICKS, Process

@@ -1,7 +1,5 @@
 """Lets containers read a file under SELinux."""
 
-from __future__ import annotations
-
 import os
 import sys
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Reads whether the data written to a TCP connection has reached the peer's kernel. A reset discards what has not."""
 
-from __future__ import annotations
-
 import fcntl
 import socket
 import sys

@@ -1,7 +1,5 @@
 """Makes the kernel ignore the packets of one TCP connection, as if the network dropped them. Linux only."""
 
-from __future__ import annotations
-
 import select
 import socket
 import sys

@@ -4,8 +4,6 @@ Finding one socket takes microseconds, whereas /proc/net/tcp lists them all. Eve
 lacks this interface.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

@@ -5,8 +5,6 @@ environment, and `env -i` clears it. Resource limits, however, are inherited by 
 with an unreachably high RLIMIT_RTTIME (over 146,000 years) whose low bits encode its cluster, node and task.
 """
 
-from __future__ import annotations
-
 import resource
 
 from swarmtui.platforms.processes import read_variable

@@ -14,8 +14,6 @@ reported together in one `InvalidClusterFile`, each with its line, its key and a
 Without `managers` and `workers`, the node tables list all nodes. With them, the tables configure n1, n2 and so on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reads the nodes of a cluster file, given as counts (n1, n2 and so on, managers first), by name, or both."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

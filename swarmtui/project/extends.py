@@ -1,7 +1,5 @@
 """Resolves `extends`: a service is merged over its base, which is in the same file or in another one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The text of a project file. This module has few imports, so that a command can read a project's name quickly."""
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 

@@ -1,7 +1,5 @@
 """Reads this machine's `/etc/hosts`, where a user may have mapped a service's name. Makes no DNS queries."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.objects.moved_ports.address_text import is_this_machine

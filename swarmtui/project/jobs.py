@@ -5,8 +5,6 @@ and `selection` keeps it from every other command. What it lacks on this machine
 for `run`. A mistake in its keys is an error for every command.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from functools import partial

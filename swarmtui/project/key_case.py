@@ -1,7 +1,5 @@
 """Lowercases a document's keys, so that merging, `extends`, profiles and validation all see one spelling."""
 
-from __future__ import annotations
-
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import EXTENSION_KEY, KeyPath, find_by_path
 

@@ -6,8 +6,6 @@ Each document goes through Compose's steps: interpolate its variables, merge it 
 Compose files and Procfiles are converted to the layout of `cluster.toml`, so that one parser validates all three.
 """
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress

@@ -3,8 +3,6 @@
 A command states a name through `-p`, COMPOSE_PROJECT_NAME or the `name` in its files (`stated_name`).
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Mapping, Sequence

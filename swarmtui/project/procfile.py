@@ -4,8 +4,6 @@ As in foreman, `PORT` is 5000 (or the shell's `PORT`) for the first line, and ri
 `PS` is the name and number of the task, such as `web.1`.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 

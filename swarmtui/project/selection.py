@@ -1,7 +1,5 @@
 """Selects what a command starts: the named services of a project and their dependencies, but no manual job."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 import attrs

@@ -3,8 +3,6 @@
 Most commands that change something read it, so the parsers are imported only for a file that may have a name.
 """
 
-from __future__ import annotations
-
 import enum
 import re
 from collections.abc import Mapping, Sequence

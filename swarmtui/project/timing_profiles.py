@@ -4,8 +4,6 @@
 timing of Docker Swarm. A cluster file can override single values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import attrs

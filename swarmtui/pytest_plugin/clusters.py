@@ -1,7 +1,5 @@
 """Starts the cluster that the tests of one pytest process share, and replaces it when a test cannot use it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack

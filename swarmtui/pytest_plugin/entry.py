@@ -1,7 +1,5 @@
 """The module that pytest loads wherever swarmtui is installed. It imports only pytest, and works with old versions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 

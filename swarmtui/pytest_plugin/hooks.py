@@ -1,7 +1,5 @@
 """Follows each test that uses the fixture: fails it if a fault missed, extends its report, and resets the cluster."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Generator
 from contextlib import suppress

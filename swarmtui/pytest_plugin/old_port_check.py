@@ -3,8 +3,6 @@
 The evidence is a task that the development cluster has refused, or a task's open connection to another listener.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Describes a failed test's faults and the services' output. Times are in seconds since the test got the cluster."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 import time

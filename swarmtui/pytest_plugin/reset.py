@@ -1,7 +1,5 @@
 """Undoes what a test did to a cluster: ends its faults, starts what it killed or stopped, and waits for health."""
 
-from __future__ import annotations
-
 import time
 import warnings
 from collections import Counter

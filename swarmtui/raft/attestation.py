@@ -24,8 +24,6 @@ Attestations must therefore be requested after the read begins, and cannot be re
 future. A deposed leader may still reply, but a member of its successor's quorum will report the higher term.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import TYPE_CHECKING
 

@@ -7,8 +7,6 @@ reply waits for the disk (`owed`). A later change discards it, because its term 
 commitIndex is stored in the same record, but never triggers a Write by itself. `voting` decides who gets the vote.
 """
 
-from __future__ import annotations
-
 from swarmtui.raft.effects import HardState
 from swarmtui.raft.errors import require
 from swarmtui.raft.messages import VoteReply

@@ -4,8 +4,6 @@ A candidate sends RequestVote only once its own vote is durable. Otherwise it co
 and win the same term with votes that were granted to the longer one.
 """
 
-from __future__ import annotations
-
 from swarmtui.raft.effects import ReadRefused, Role
 from swarmtui.raft.messages import AnyMessage, ReadRequest, VoteReply, VoteRequest
 from swarmtui.raft.notes import Note

@@ -19,8 +19,6 @@ messages can be ignored. Otherwise old voters could restart together from their 
 the current members would adopt. Each id costs 26 bytes, and at most `REMOVED_MAX` are kept.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 
 import attrs

@@ -1,7 +1,5 @@
 """Records which members had an entry when this leader committed it. Used only to explain commits to the user."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Mapping

@@ -9,8 +9,6 @@ Its entries are kept even while it is silent, because the transfer resumes. None
 its limit, since it needs a new snapshot anyway.
 """
 
-from __future__ import annotations
-
 from swarmtui.raft.effects import Compact
 from swarmtui.raft.errors import require
 from swarmtui.raft.leader import Leader

@@ -6,8 +6,6 @@ removed when the joint configuration ends. Learners receive the log but never co
 computes the next configuration.
 """
 
-from __future__ import annotations
-
 import attrs
 import cattrs
 import msgspec

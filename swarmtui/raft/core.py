@@ -3,8 +3,6 @@
 Each role (follower, candidate, leader) is an object with its own data. State that outlives a role is in `state`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from typing import Any
 

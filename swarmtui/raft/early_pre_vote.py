@@ -13,8 +13,6 @@ Three rules aim to make one leader failure cost only one term, even on slow node
 - A node that has just voted refuses other pre-votes (`voting`).
 """
 
-from __future__ import annotations
-
 from swarmtui.raft.candidate import Candidate
 from swarmtui.raft.follower import Follower
 from swarmtui.raft.inputs import LeaderLost

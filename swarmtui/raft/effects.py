@@ -5,8 +5,6 @@ Written input, and applies only entries that are durable locally. The caller may
 immediately, and send messages without waiting for Writes.
 """
 
-from __future__ import annotations
-
 import enum
 
 import attrs

@@ -7,8 +7,6 @@ Record format 1, big endian:
 `length` counts the bytes that follow it. Transaction data is not parsed until it is applied.
 """
 
-from __future__ import annotations
-
 import enum
 import struct
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Invariant checks that stop the node. They avoid `assert`, which `python -O` removes."""
 
-from __future__ import annotations
-
 
 class InvariantViolation(Exception):
     """A Raft invariant is violated. The node must stop so that the damage does not spread."""

@@ -1,7 +1,5 @@
 """The follower role: handles AppendEntries (section 5.3) and starts an election on timeout (section 5.2)."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.raft import log_changes

@@ -4,8 +4,6 @@ Stored chunks survive a leader change or a restart, so an interrupted transfer r
 ignores new entries but keeps replying to AppendEntries, so the leader still counts it as reachable.
 """
 
-from __future__ import annotations
-
 import zlib
 
 from swarmtui.raft import log_changes

@@ -3,8 +3,6 @@
 Each is fed with `now`, in seconds on the caller's monotonic clock. The core never reads a clock itself.
 """
 
-from __future__ import annotations
-
 import enum
 
 from msgspec import Struct

@@ -3,8 +3,6 @@
 The simulator checks those that span the whole log or cluster (`swarmtui.sim.nodes.invariants`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from swarmtui.raft.errors import InvariantViolation

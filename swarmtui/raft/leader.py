@@ -3,8 +3,6 @@
 A leader that loses contact with a quorum steps down (dissertation 6.2). `replication` sends the entries to each peer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from swarmtui.raft import log_changes

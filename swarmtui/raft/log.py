@@ -11,8 +11,6 @@ again (etcd's ABA problem), and the completion of the old write must not mark th
 therefore records the last index it covers, and truncation lowers that index.
 """
 
-from __future__ import annotations
-
 import bisect
 from array import array
 from collections import deque

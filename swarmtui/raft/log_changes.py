@@ -1,7 +1,5 @@
 """Log operations that also keep the cluster configuration up to date."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.raft import own_membership

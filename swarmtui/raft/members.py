@@ -4,8 +4,6 @@ A configuration takes effect when its entry is appended (section 6), so truncati
 holds the snapshot's configuration (or the initial one), followed by each later configuration in the log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.raft.configuration import Configuration, decode_configuration

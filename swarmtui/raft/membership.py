@@ -8,8 +8,6 @@ held when the round began. If that took less than an election timeout, the learn
 promoted.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.raft import log_changes, own_membership

@@ -4,8 +4,6 @@ Each RPC in the paper is a pair of one-way messages here. A message for another 
 term is examined. A pre-vote carries the term that the candidate would use, and does not change the receiver's term.
 """
 
-from __future__ import annotations
-
 import attrs
 from msgspec import Struct
 

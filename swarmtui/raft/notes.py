@@ -1,7 +1,5 @@
 """The notes that the core makes for observers, and their operands. A node turns each note into an event."""
 
-from __future__ import annotations
-
 import enum
 from typing import TypedDict
 

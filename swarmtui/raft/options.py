@@ -1,7 +1,5 @@
 """The timeouts and limits of the Raft core."""
 
-from __future__ import annotations
-
 import attrs
 
 SILENCE_LEAST_S = 0.5  # the minimum of `silence_s`, because a busy but healthy peer can take this long to reply

@@ -4,8 +4,6 @@ Voting rights change as soon as a configuration is appended. Irreversible steps 
 leader can revert it: only then is a removed id barred, or this node expelled.
 """
 
-from __future__ import annotations
-
 from swarmtui.raft.effects import Expelled, MembersChanged, Role
 from swarmtui.raft.messages import AnyMessage, RemovedNotice
 from swarmtui.raft.notes import Note

@@ -8,8 +8,6 @@ matchIndex never decreases. Each Progress has its own `session` number, so that 
 and added again are ignored (drmingdrmer/raft-rejoin-bug).
 """
 
-from __future__ import annotations
-
 import enum
 from collections import deque
 from math import inf

@@ -5,8 +5,6 @@ read rounds the latest confirmed round, and given reply times the last contact w
 with a naive implementation (see openraft#1802).
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Collection, Mapping
 from typing import TypeVar

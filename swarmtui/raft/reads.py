@@ -15,8 +15,6 @@ three voters this is enough: a newer leader would have needed a vote from one of
 See `attestation` for reads that the client confirms itself.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 

@@ -4,8 +4,6 @@ A reason is a name plus operands; its text is formatted only when needed. The pa
 `rule`, which callers act on (`not-leader`: retry elsewhere). The rest distinguishes cases of that rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

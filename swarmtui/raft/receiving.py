@@ -4,8 +4,6 @@ Cluster, recipient and sender are checked first, so that a foreign or removed no
 is handled separately, because its term is ignored while we are in contact with a leader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

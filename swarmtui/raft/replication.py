@@ -1,7 +1,5 @@
 """Sends AppendEntries and InstallSnapshot from the leader and handles the replies (sections 5.3 and 7)."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Collection
 

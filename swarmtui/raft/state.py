@@ -1,7 +1,5 @@
 """The state that all roles share, and helpers for emitting effects. This module imports none of the roles."""
 
-from __future__ import annotations
-
 import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Read-only descriptions of a Raft node's state."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import attrs

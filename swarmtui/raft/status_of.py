@@ -1,7 +1,5 @@
 """Builds a `Status` from a node's state."""
 
-from __future__ import annotations
-
 from swarmtui.raft.candidate import Candidate
 from swarmtui.raft.follower import Follower
 from swarmtui.raft.leader import Leader

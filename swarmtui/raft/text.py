@@ -4,8 +4,6 @@ Golden scripts and simulator traces consist of these lines, so a change in behav
 identified by id.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

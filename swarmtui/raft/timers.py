@@ -1,7 +1,5 @@
 """The election timer and the retry timer for early pre-votes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import attrs

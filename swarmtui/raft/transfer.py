@@ -1,7 +1,5 @@
 """Leadership transfer: brings the target's log up to date, then sends it TimeoutNow (dissertation 3.10)."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 from swarmtui.raft.effects import Accepted, Refused

@@ -5,8 +5,6 @@ does a leader in contact with a quorum. This keeps a node that returns from a pa
 (section 6; dissertation 4.2.3). Leadership transfers are exempt.
 """
 
-from __future__ import annotations
-
 from swarmtui.raft.candidate import Candidate
 from swarmtui.raft.follower import Follower
 from swarmtui.raft.messages import VoteReply, VoteRequest

@@ -1,7 +1,5 @@
 """The simulator's command line: `--seed 7` replays one run, and `--soak --minutes 5` runs new seeds on all cores."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 import time

@@ -3,8 +3,6 @@
 A run injects faults while the observer checks invariants at every step. Then `healing` checks the recovery.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import attrs

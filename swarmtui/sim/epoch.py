@@ -6,8 +6,6 @@ their removal and must not disturb the cluster. Ghosts are chosen so that they c
 clusters could not be reconciled. Entries that the survivor lacks are lost, and no version is ever reused.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterable
 

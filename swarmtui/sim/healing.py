@@ -5,8 +5,6 @@ replaced, as an operator would do. Every member applies a new write and reaches 
 heartbeats are sent, and every client is served on its first attempt by any member.
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import attrs

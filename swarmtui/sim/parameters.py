@@ -6,8 +6,6 @@ order of the lines, and `draw_or_zero` always draws twice. Leave a new parameter
 `scenarios` from its own stream, for seeds from `SCENARIOS_FROM` on.
 """
 
-from __future__ import annotations
-
 import random
 
 import attrs

@@ -6,8 +6,6 @@ some of their reads are quorum reads, and their keys are watched. From `LOCKS_FR
 and from `BANK_FROM` on a bank.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Runs new seeds for a given time or count, in one process per core."""
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import queue

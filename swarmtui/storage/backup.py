@@ -9,8 +9,6 @@ The state is an opaque snapshot (`store.snapshot`). The file is written under a 
 its owner can read it, because it contains keys and environments. It is verified in full before it is used.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import os

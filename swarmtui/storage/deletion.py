@@ -5,8 +5,6 @@ cluster. Unlinking a file that is still open is cheap, so the files are kept ope
 small steps.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """A node's directory: its identity (`node.json`) and a lock against concurrent use."""
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import json

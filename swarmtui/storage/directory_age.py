@@ -12,8 +12,6 @@ These numbers never decrease, so a directory that is behind the outside files wa
 directory without outside files is trusted. Restoring the whole machine goes unnoticed, because it restores them too.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

@@ -1,7 +1,5 @@
 """Storage exceptions, each with a message that says what to do."""
 
-from __future__ import annotations
-
 import errno
 from pathlib import Path
 

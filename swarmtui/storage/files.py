@@ -4,8 +4,6 @@
 `sync_directory`. All errors are OSErrors.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

@@ -14,8 +14,6 @@ therefore has a sector of zeros, or a zero end byte. A complete frame never does
 and a body with 512 consecutive zeros is XORed with pseudo-random bytes generated from `mask`.
 """
 
-from __future__ import annotations
-
 import hashlib
 import struct
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ The current file replaces the older one when it is ten minutes old or reaches ha
 for diagnosis, so it is never synced and write errors are ignored.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

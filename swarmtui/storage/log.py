@@ -1,7 +1,5 @@
 """The Raft log on disk: entries are durable when `write` returns, and `open` recovers them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path

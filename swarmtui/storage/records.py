@@ -9,8 +9,6 @@ TRUNCATE    index u64         entries after this index are dropped
 HARD_STATE  term u64 | commit u64 | length of vote u8 | vote
 """
 
-from __future__ import annotations
-
 import enum
 import struct
 from collections.abc import Iterator

@@ -17,8 +17,6 @@ place is the commit point: before it the old log is untouched, and after it `Raf
 received snapshot. A crash therefore leaves either the old state or the new one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 import attrs

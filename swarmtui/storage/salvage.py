@@ -7,8 +7,6 @@ The old files are copied aside first. The new snapshot is then written beside th
 deleted. After a crash at any point, a second attempt therefore finds the same state.
 """
 
-from __future__ import annotations
-
 import tempfile
 from contextlib import closing
 from pathlib import Path

@@ -7,8 +7,6 @@
 `previous` is the last header checksum in the previous segment, so a missing or truncated segment is detected.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from collections.abc import Iterator

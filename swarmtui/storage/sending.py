@@ -1,7 +1,5 @@
 """Decides which outdated snapshots are kept, for the real storage and for the simulator's model of it."""
 
-from __future__ import annotations
-
 from swarmtui.raft.messages import SnapshotMark
 
 SENDING_MAX = 2  # a transfer that was given up never reads its last chunk, so only the latest ones count

@@ -12,8 +12,6 @@ Snapshots share no file with the log, so the two may be used from different thre
 A `mark` is a snapshot's metadata (`SnapshotMark`): its index, term, configuration, size and checksum.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import struct

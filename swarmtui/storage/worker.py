@@ -5,8 +5,6 @@ wake-up pipe, which have less latency than trio's thread pool. A fast disk can e
 can sleep and wake, so an otherwise idle caller may block briefly for the result.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import threading

@@ -4,8 +4,6 @@ An object's version is the index of the entry that wrote it, so two transactions
 separate entries. `Require` only reads, so it never forces a new entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from swarmtui.objects.operations import Advance, Create, Put, Remove, Transaction, Update

@@ -4,8 +4,6 @@ The text is only for display, so these functions never raise. The store, if give
 so an entry reads the same on every node whether or not it has been applied.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.objects.comparing.spec_changes import changed_settings

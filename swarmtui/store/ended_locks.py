@@ -3,8 +3,6 @@
 This is only for display. It is not replicated state, and no snapshot has it.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Finds the keys that a log entry writes. As in `describe`, only its first few writes are decoded."""
 
-from __future__ import annotations
-
 from swarmtui.objects.encoding import codec
 from swarmtui.objects.encoding.transactions import decode_transactions
 from swarmtui.objects.entry_contents import EntryContents

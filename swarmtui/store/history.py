@@ -4,8 +4,6 @@ The changes of keys have a history of their own, which tasks and lease renewals 
 so that it outlasts a restart.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from itertools import takewhile

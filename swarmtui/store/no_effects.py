@@ -3,8 +3,6 @@
 The text of a refusal is not kept: it can quote a variable's value, and the log's lines get into recordings.
 """
 
-from __future__ import annotations
-
 from swarmtui.objects.line_text import TRANSACTIONS_SHOWN, describe_value, printable_line
 from swarmtui.objects.no_effect import NoEffect, NoEffectCause
 from swarmtui.objects.operations import Operation, Put, Remove, Require, Result, Transaction, Verdict

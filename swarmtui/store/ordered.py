@@ -7,8 +7,6 @@ A block is a dict without values, because the garbage collector does not track d
 collection would take a tenth of a second per million strings.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections.abc import Iterator, Sequence
 

@@ -15,8 +15,6 @@ SESSION_IDLE_S without use. Above SESSIONS_MAX or RESULTS_MAX, the least recentl
 exceeds its own limits loses the older half of its results, as if the client had acknowledged them.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Iterable
 from typing import Any

@@ -8,8 +8,6 @@ Rows are spread over PARTS dictionaries by hash, because resizing or freeing a s
 pause. A sorted index of the keys serves prefix listings, and lets snapshots be written and read without sorting.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 from operator import ge

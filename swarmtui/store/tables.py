@@ -4,8 +4,6 @@ Every change is a call to `write(before, after)`, where None means absent. `writ
 how a refused transaction is rolled back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from itertools import chain
 from typing import Any, Generic, TypeVar, cast

@@ -3,8 +3,6 @@
 A transaction that is already in the log is applied regardless of these limits.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterator
 from itertools import chain

@@ -7,8 +7,6 @@ A watcher gets one `Resync` instead of changes if it falls behind, starts too fa
 store. It must then reread the store before any further entry is applied, and can continue with `take`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 
 import attrs

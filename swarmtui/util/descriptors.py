@@ -5,8 +5,6 @@ their own. Their children should get the user's original limit: they are started
 `with_original_limit`. The launcher restores the limit for each task.
 """
 
-from __future__ import annotations
-
 import os
 import resource
 import sys

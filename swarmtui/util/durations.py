@@ -1,7 +1,5 @@
 """Formats durations and times for display."""
 
-from __future__ import annotations
-
 import time
 
 

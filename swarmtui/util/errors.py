@@ -1,7 +1,5 @@
 """The base classes of the errors that are reported to the user as a message instead of a traceback."""
 
-from __future__ import annotations
-
 _ADVICE_MARK = ";\t"
 
 

@@ -1,7 +1,5 @@
 """Takes errors out of the exception groups that trio's nurseries raise."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 

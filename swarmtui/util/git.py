@@ -1,7 +1,5 @@
 """Asks Git about a directory. Without Git or a repository, every answer is empty. These functions block."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Keeps the garbage collector from slowing down the imports of a long-lived process."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from contextlib import contextmanager

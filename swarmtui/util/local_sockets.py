@@ -10,8 +10,6 @@ interpreter, package, user and namespaces, so its HASH is computed from these. `
 Every command imports this module first, so it imports almost nothing.
 """
 
-from __future__ import annotations
-
 import _socket
 import errno
 import os

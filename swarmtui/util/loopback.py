@@ -1,7 +1,5 @@
 """Connects to local programs, which may listen on either the IPv4 or the IPv6 loopback address."""
 
-from __future__ import annotations
-
 import errno
 import math
 import os

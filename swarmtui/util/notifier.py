@@ -1,7 +1,5 @@
 """Wakes any number of tasks each time that something changes."""
 
-from __future__ import annotations
-
 import trio
 
 

@@ -1,7 +1,5 @@
 """Words the end of a program that ran out of memory, for a process, a container and a Docker swarm's task alike."""
 
-from __future__ import annotations
-
 
 def out_of_memory_text(limit_bytes: int) -> str:
     megabytes = limit_bytes / 1024**2

@@ -6,8 +6,6 @@ line's prefix, because it shares the screen with other programs. Output to a pip
 The launcher imports this module, so it uses only the standard library.
 """
 
-from __future__ import annotations
-
 import re
 
 _COLOUR = r"\x1b\[[0-9;:]*m"

@@ -4,8 +4,6 @@ Any program on the machine can exhaust `pids.max`, `TasksMax` or `ulimit -u`. Bl
 better than failing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TypeVar, TypeVarTuple
 

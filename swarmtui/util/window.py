@@ -1,7 +1,5 @@
 """Finds the size of the terminal's window."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import suppress

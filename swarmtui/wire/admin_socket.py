@@ -8,8 +8,6 @@ It exists because TLS handshakes with seven nodes would double the time that `st
 It admits no client that TLS would refuse. After any failure the client dials the TLS port, which reports the cause.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hmac
 import os

@@ -1,7 +1,5 @@
 """Checks each incoming message against the role and identity in the peer's certificate."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 from msgspec import Struct

@@ -4,8 +4,6 @@ A part is small enough to be encoded between two heartbeats. Its size is estimat
 the whole list would take the very time that the split is meant to save.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import attrs

@@ -1,7 +1,5 @@
 """The cluster's certificate authority: issues certificates. `certificates` explains their fields."""
 
-from __future__ import annotations
-
 import datetime
 import time
 from pathlib import Path

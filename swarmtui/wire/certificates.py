@@ -10,8 +10,6 @@ checks would add no security. "Not yet valid" only indicates a wrong clock, the 
 listener that failed to renew its certificate is still the right node.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 import os

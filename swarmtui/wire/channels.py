@@ -3,8 +3,6 @@
 Queued frames are sent in order of priority, so a flood of task output never delays a heartbeat.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping
 

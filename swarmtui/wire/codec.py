@@ -14,8 +14,6 @@ Most messages are msgspec Structs, which are cheap to define and need no generat
 the disk holds is an attrs class, and `objects.encoding.codec` converts it, also where it is a field of a Struct.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable
 from functools import cache

@@ -9,8 +9,6 @@ A connection ends once, with one reason (`ended`): either side sent Goodbye, the
 input. After that, sending fails and `receive_loop` returns. A broken stream is not noticed while the link is cut.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sized
 from contextlib import AbstractAsyncContextManager
 from functools import partial

@@ -9,8 +9,6 @@ new connection also has that identity, the new one is refused. The admin is neve
 `down` must always work.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 

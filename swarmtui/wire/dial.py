@@ -4,8 +4,6 @@ A dial fails with `DialRefused` only if the operating system reports that nothin
 peer is not running. Any other failure, such as a timeout or a wrong certificate, proves nothing.
 """
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Callable
 from contextlib import suppress

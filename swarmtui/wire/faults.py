@@ -5,8 +5,6 @@ end of a link enforces the fault and its time limit independently, on a monotoni
 in the peer's certificate. They never affect the admin, the observer or the host, so that they can always be healed.
 """
 
-from __future__ import annotations
-
 import math
 import random
 import time

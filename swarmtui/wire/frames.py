@@ -5,8 +5,6 @@
 The reader buffers at most one incomplete frame, and rejects a bad frame by its six-byte head alone.
 """
 
-from __future__ import annotations
-
 import struct
 
 FRAME_FORMAT = 1

@@ -1,7 +1,5 @@
 """Decodes received bytes into messages, without any I/O. Invalid or unauthorized input closes the connection."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from swarmtui.wire.admission import Admission, WrongChannel

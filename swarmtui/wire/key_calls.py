@@ -4,8 +4,6 @@ They are separate from `node_calls` because they import `raft`. The agent import
 `raft`.
 """
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from swarmtui.objects.records import KeyValue

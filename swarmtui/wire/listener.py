@@ -6,8 +6,6 @@ oldest is dropped first, so idle connections cannot lock out a node. An authenti
 `connection_slots`. A refusal is reported locally and, if the peer speaks TLS, to the peer.
 """
 
-from __future__ import annotations
-
 import errno
 import time
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """The listening side of the transport: its interface, and the sockets that implement it."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext

@@ -1,7 +1,5 @@
 """The call with which the console watches a manager's Raft messages, and its answers."""
 
-from __future__ import annotations
-
 import enum
 
 import attrs

@@ -1,7 +1,5 @@
 """Connection-level messages: hello, goodbye, and the envelopes of requests and responses."""
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from swarmtui.wire.calls import PROTOCOL_VERSION, Answer, Call

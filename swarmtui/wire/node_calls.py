@@ -3,8 +3,6 @@
 Most calls have a single answer. A streaming call is answered by a series of items until either side ends it.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping
 

@@ -6,8 +6,6 @@ A faster pace shortens the delay of a frame that is on its way, so that it does 
 slower pace does not lengthen it, because clients renew their locks in real time.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ The client queues of a listener also share a `Budget`. No queue may hold more by
 that do not read their answers always leave room for the others.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 

@@ -1,7 +1,5 @@
 """The server side of calls. Each call is checked against `ALLOWED` and then runs in its own task."""
 
-from __future__ import annotations
-
 import logging
 import math
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping

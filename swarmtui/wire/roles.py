@@ -1,7 +1,5 @@
 """The roles for which certificates are issued."""
 
-from __future__ import annotations
-
 import enum
 
 

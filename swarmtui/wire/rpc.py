@@ -8,8 +8,6 @@ Streams use credit-based flow control: the responder may send STREAM_ITEMS_MAX i
 consumes them. So a slow reader delays only its own stream, and neither side buffers without limit.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from types import TracebackType
 

@@ -4,8 +4,6 @@ These names are part of the protocol, while the sentence that accompanies a rule
 branches on are listed here. Each store verdict (`objects.operations.Verdict`) is also a rule.
 """
 
-from __future__ import annotations
-
 # `raft.reasons` uses the same names. It cannot import them from here, so a test checks that they match.
 NO_QUORUM = "no-quorum"  # this manager cannot reach a majority
 NO_LEADER = "no-leader"

@@ -5,8 +5,6 @@ Only data that the socket does not accept has to wait for `drain`. This makes wr
 times as fast as with trio's `SSLStream` and a writer task.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 from collections.abc import Awaitable, Callable

@@ -4,8 +4,6 @@ trio runs every runnable task before it looks at timers and sockets again. If a 
 together, handling all their requests at once could take longer than an election timeout.
 """
 
-from __future__ import annotations
-
 import trio
 
 WORK_MAX = 128  # units per pass of the event loop; one unit is a message or BYTES_PER_UNIT bytes

@@ -1,7 +1,5 @@
 """TLS over a socket: client and server handshakes, readable errors and the encrypted stream."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 from collections.abc import Mapping

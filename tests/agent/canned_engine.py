@@ -1,7 +1,5 @@
 """An HTTP server with canned responses that stands in for a container engine."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """Fakes for the agent's tests: an executor and a dispatcher that the test controls."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A task runner with a fake workload, and tasks with real health checks."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from functools import partial

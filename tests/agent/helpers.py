@@ -1,7 +1,5 @@
 """Helpers for the agent's tests: finding processes by a token, and a node to kill."""
 
-from __future__ import annotations
-
 import json
 import secrets
 import subprocess

@@ -1,7 +1,5 @@
 """Records a task's output as the launcher does."""
 
-from __future__ import annotations
-
 import math
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The agent: task states, stale leaders, lost sessions and restarts, with a fake executor and a fake dispatcher."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """Concurrent writes of the term and the index must not share a temporary file."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import trio

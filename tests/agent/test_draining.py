@@ -1,7 +1,5 @@
 """A task gets time to finish its requests before it is signalled. Fake workloads, virtual time."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

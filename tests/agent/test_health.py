@@ -1,7 +1,5 @@
 """Health checks: the state machine, the task runner with a fake workload, and the probes against real servers."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Awaitable, Callable
 from pathlib import Path

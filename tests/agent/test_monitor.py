@@ -1,7 +1,5 @@
 """The agent reports when a task created by an update has been healthy for its monitor period."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 import trio.testing

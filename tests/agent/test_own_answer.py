@@ -1,7 +1,5 @@
 """A health check counts only the task's own response. The tasks are real, and this process is the other server."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """Status reports: no status is lost or sent more often than needed, and their order is kept."""
 
-from __future__ import annotations
-
 from swarmtui.agent.reports import REPORTS_IN_FLIGHT_MAX, RESEND_S, STATUSES_PER_REPORT_MAX, StatusReports
 from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskState

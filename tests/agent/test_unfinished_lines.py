@@ -1,7 +1,5 @@
 """Text without a newline, such as a prompt, is recorded after a pause and still belongs to its line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

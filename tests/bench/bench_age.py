@@ -6,8 +6,6 @@ then replayed once. The last ones bring the log to just below the size at which 
 Results are medians of three rounds, alternating with the baseline.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import tempfile

@@ -4,8 +4,6 @@ With five managers, two workers and default settings (TLS and fsync on), it meas
 outage and the task failover after the leader is killed, the write throughput, and the cost of an idle node.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import signal

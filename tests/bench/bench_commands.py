@@ -6,8 +6,6 @@ baselines are an empty Python program and, where root can start an engine, `dock
 the warm process; it runs the passing health check of three replicas, after its 2 s for reloaders.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

@@ -6,8 +6,6 @@ Each service has a health check and depends on its parent in a binary tree. The 
 after one interval and swarmtui runs it at once, so `--interval 100ms` shows the comparison without that advantage.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -6,8 +6,6 @@ command to the first response, and the memory (PSS) of all processes other than 
 a private engine.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

@@ -4,8 +4,6 @@ It prints the median and the 99th percentile for batches of 1, 10 and 100 entrie
 sync. Then it times the recovery of 100,000 entries, written in batches of 100 and singly (the worst case).
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

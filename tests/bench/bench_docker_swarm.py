@@ -9,8 +9,6 @@ With `--running TASKS`, that many tasks run on the one node, and the console sho
 The figures are those of `--load`. To repeat it on a current engine, see `tests.support.real_engine.current_engine`.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import statistics

@@ -11,8 +11,6 @@ milestones of the managers that are left (from their events; one machine, one cl
 It also counts the terms that each kill costs. `--busy 8` runs eight processes that spin beside the cluster.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import itertools

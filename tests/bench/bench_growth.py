@@ -3,8 +3,6 @@
 Each figure is the median of three runs. With `--command PATH`, it measures the `swarmtui` of another version.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import signal

@@ -6,8 +6,6 @@ The kinds take turns write by write, and the checkouts round by round, so that a
 all alike. Each checkout runs its own nodes and its own client.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -3,8 +3,6 @@
 It runs the real command in a pseudo-terminal of 160x48, with five nodes. The baseline is the same after 30 moves.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import random

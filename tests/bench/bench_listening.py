@@ -5,8 +5,6 @@ worker never opens. `containers` needs root. It measures the idle host with ten 
 `status`. The checkouts run at the same time and take turns. Results are medians of three rounds.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import statistics

@@ -9,8 +9,6 @@ Three managers with default settings (TLS and fdatasync on) overwrite existing k
 Pauses are measured with 100 writes in flight, until AFTER_S after the work ends, to include the deletion of old files.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import os

@@ -3,8 +3,6 @@
 python -m tests.bench.bench_outage [--seconds 60] [--rounds 3]
 """
 
-from __future__ import annotations
-
 import argparse
 import statistics
 import sys

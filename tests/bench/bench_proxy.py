@@ -5,8 +5,6 @@ PATH. The routes take turns in every round, so that other load affects them alik
 while a fault holds a task that never stops sending, and what looking up a caller adds to a connection.
 """
 
-from __future__ import annotations
-
 import argparse
 import socket
 import statistics

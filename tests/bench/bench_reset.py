@@ -4,8 +4,6 @@ It runs pytest on tests that inject one fault each. A reset lasts from the end o
 next one's, so it includes the check for missed faults and pytest's own work.
 """
 
-from __future__ import annotations
-
 import json
 import statistics
 import subprocess

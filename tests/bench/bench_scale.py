@@ -4,8 +4,6 @@ It uses three real managers (TLS and fsync on), 100 workers from `light_agents` 
 from the request until a client that watches the store sees the result.
 """
 
-from __future__ import annotations
-
 import argparse
 import signal
 import statistics

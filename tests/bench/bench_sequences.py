@@ -5,8 +5,6 @@ python -m tests.bench.bench_sequences [--real] [--seeds 8] [--rounds 3]
 Both run the same sequences. CPU time includes every process that they start. Needs Linux.
 """
 
-from __future__ import annotations
-
 import argparse
 import ctypes
 import itertools

@@ -3,8 +3,6 @@
 Docker gives up its first login after 2 s and makes another, so its time depends on the number that is printed.
 """
 
-from __future__ import annotations
-
 import os
 import statistics
 import subprocess

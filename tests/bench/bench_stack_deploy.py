@@ -5,8 +5,6 @@ They are timed with a changed variable in every service, and with an unchanged f
 do.
 """
 
-from __future__ import annotations
-
 import json
 import statistics
 import time

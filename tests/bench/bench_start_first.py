@@ -5,8 +5,6 @@ it is signalled is lost. With `--by-name` the clients run in another service's c
 name. That and `--containers` need root and a Docker engine. `--swarmtui PATH` measures another version.
 """
 
-from __future__ import annotations
-
 import argparse
 import http.client
 import subprocess

@@ -6,8 +6,6 @@ PYTHON is an interpreter that has the other release installed. The two take turn
 `--portable` runs copies of both that take the macOS code path (`tests.platforms.as_macos`).
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

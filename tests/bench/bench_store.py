@@ -4,8 +4,6 @@ It times encoding, decoding and applying transactions with one Put of 256 bytes,
 long the event loop is blocked while a snapshot is frozen and then encoded in another thread.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import sys

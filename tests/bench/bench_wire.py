@@ -3,8 +3,6 @@
 It prints the time of a handshake and of a round trip, the rate of small batched messages, and the codec's cost.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Runs a benchmark on this checkout and on a baseline, and prints their figures side by side."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import statistics

@@ -4,8 +4,6 @@ A task prints 300,000 lines as fast as it can, while the real console runs in a 
 on that output. Results are medians of three rounds.
 """
 
-from __future__ import annotations
-
 import argparse
 import time
 from contextlib import closing

@@ -3,8 +3,6 @@
 python -m tests.bench.console_bytes
 """
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 import time

@@ -6,8 +6,6 @@ The real application runs in a 160x48 pty on a scripted cluster in the same proc
 events is included. `--beside` alternates with another checkout of swarmtui. Results are medians of three rounds.
 """
 
-from __future__ import annotations
-
 import argparse
 import fcntl
 import gc

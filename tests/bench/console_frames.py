@@ -10,8 +10,6 @@ Only `swarmtui/` is taken from the other checkout. A change to the nodes or to t
 seed does, so compare a refactoring with the commit that it is based on.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import os

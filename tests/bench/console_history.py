@@ -3,8 +3,6 @@
 python -m tests.bench.console_history [events a second] [seconds] [--beside CHECKOUT]
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import gc

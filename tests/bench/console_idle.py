@@ -5,8 +5,6 @@ and voluntary context switches (wakeups) of all threads. The checkouts run at th
 them alike. Results are medians of three rounds, or of seven responses.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -5,8 +5,6 @@ a trackpad or over a stalled ssh link, and ends when the key behind it is shown.
 results are medians of three rounds.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import select

@@ -6,8 +6,6 @@ With `--lesson NAME`, it measures a lesson instead: the highest memory (PSS) of 
 while a student turns its first pages.
 """
 
-from __future__ import annotations
-
 import argparse
 import statistics
 import tempfile

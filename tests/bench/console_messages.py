@@ -4,8 +4,6 @@ The real console runs in a 160x48 pty on the demo, at full speed and in slow mot
 open alternate. The figures are CPU time, as medians of three rounds.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -4,8 +4,6 @@ The real console runs on the demo in a 120x36 pty, and replays a write. A frame 
 leader's AppendEntries move. Results are medians of five rounds.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

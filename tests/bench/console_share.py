@@ -5,8 +5,6 @@
 The console shows the Raft layout of three real managers at 120x36. The baseline is the same console without `--share`.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import select

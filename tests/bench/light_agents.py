@@ -3,8 +3,6 @@
 Each is a real node with its own certificate, port, connections and agent, but its tasks have no process or files.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from pathlib import Path

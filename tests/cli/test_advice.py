@@ -3,8 +3,6 @@
 `tests/system/cluster/projects/test_advice.py` checks that the suggestions also work.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

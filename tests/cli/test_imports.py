@@ -1,7 +1,5 @@
 """Limits on what a command imports, since imports take most of its time. No test here measures time."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A command line's exit code, standard output and standard error. No error ever prints a traceback."""
 
-from __future__ import annotations
-
 import io
 import os
 import re

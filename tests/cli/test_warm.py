@@ -1,7 +1,5 @@
 """A command behaves the same in a warm process as in an ordinary one, and falls back to an ordinary one if needed."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -5,8 +5,6 @@ ask ARGUMENT...  hand a command to the warm process, and exit with its code, or 
 alone            print the result of `probe` in an ordinary process
 """
 
-from __future__ import annotations
-
 import json
 import locale
 import os

@@ -1,7 +1,5 @@
 """Fixtures for a fake cluster, and a client that is connected to it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -4,8 +4,6 @@ A test can make each node dead, unresponsive, unresponsive to one kind of call, 
 store, to which writes are applied immediately.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import time

@@ -1,7 +1,5 @@
 """A client waits for a stopping host as long as the host says that its tasks need, and reports a timeout."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Watching keys: every change arrives in order across manager failures, and gaps are marked."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 import trio.testing

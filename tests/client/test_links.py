@@ -1,7 +1,5 @@
 """Dialling a node: sharing one dial between calls, and slow handshakes."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """What a client concludes from a lock's keys."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.client.locks.claim import ClaimState, LockClaim

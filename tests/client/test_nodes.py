@@ -1,7 +1,5 @@
 """Demoting a manager while the leadership changes."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.client import NoLeader, Refused

@@ -1,7 +1,5 @@
 """The blocking client bridges a method by what it returns, however that is annotated."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 
 import trio

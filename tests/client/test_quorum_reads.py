@@ -1,7 +1,5 @@
 """Quorum reads: which managers are asked, and the fallback when their attestations are not enough."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 
 import pytest

@@ -3,8 +3,6 @@
 These tests use fake managers. `python -m tests.system.silence` checks the same on a real cluster.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """Fixtures that run command lines against an in-process fake cluster."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """The time and the nodes of the fake cluster."""
 
-from __future__ import annotations
-
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.states import NodeRole
 

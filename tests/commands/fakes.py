@@ -1,7 +1,5 @@
 """An in-process fake of the client's `Cluster`, backed by the real store."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator, Callable, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A command waits out an election when it needs a consistent read, unless the user asked for that read."""
 
-from __future__ import annotations
-
 import math
 
 import attrs

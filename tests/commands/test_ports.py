@@ -1,7 +1,5 @@
 """Docker's syntax for `--publish`."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Fixtures for the console's tests: a scripted cluster with a model, and the application on such a cluster."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """The console has a layout for every terminal size and every number of managers, and can draw it."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import random

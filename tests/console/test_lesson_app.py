@@ -1,7 +1,5 @@
 """Tests lessons in the console, and the slow motion keys."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from unittest.mock import AsyncMock

@@ -1,7 +1,5 @@
 """A lesson's pages show nothing that contradicts their text."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.lesson_view import hide_earlier_votes, show_timers_to_scale

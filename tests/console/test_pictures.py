@@ -1,7 +1,5 @@
 """Compares screenshots as SVG. Inspect any difference before accepting it with `pytest --snapshot-update`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

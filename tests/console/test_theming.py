@@ -1,7 +1,5 @@
 """All built-in themes are valid and legible, and an invalid theme is reported and skipped."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import os

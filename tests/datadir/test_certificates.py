@@ -1,7 +1,5 @@
 """Certificates are renewed while the cluster runs, and the directory's owner is never locked out."""
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

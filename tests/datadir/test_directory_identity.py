@@ -1,7 +1,5 @@
 """A moved directory is still the cluster, and a copied one is recognised as a copy."""
 
-from __future__ import annotations
-
 import errno
 import itertools
 import os

@@ -1,7 +1,5 @@
 """Which services the starting host holds back for `up`."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

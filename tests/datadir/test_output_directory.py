@@ -1,7 +1,5 @@
 """Task output is kept outside the project, and belongs to exactly one `.swarmtui/`."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

@@ -1,7 +1,5 @@
 """The pipes through which a cluster tells other checkouts of their connections."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing
 from pathlib import Path

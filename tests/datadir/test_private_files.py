@@ -1,7 +1,5 @@
 """Keys stay out of the project, and no start, crash or loss of the state directory destroys a secret's key."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A changed PATH is detected when it selects another program, and the variables of secrets are withheld."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The programs of the default cluster, run as a task would run them."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

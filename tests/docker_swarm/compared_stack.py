@@ -1,7 +1,5 @@
 """A stack that both swarmtui and Docker deploy, for comparing the results."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ command.
 `test_real_engine.py` compares its responses with those of a real daemon.
 """
 
-from __future__ import annotations
-
 import copy
 import hashlib
 import json

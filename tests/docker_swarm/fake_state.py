@@ -1,7 +1,5 @@
 """The objects of the fake engine, as the JSON that Docker returns. Tasks start and stop at once."""
 
-from __future__ import annotations
-
 import base64
 import copy
 import hashlib

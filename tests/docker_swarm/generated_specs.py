@@ -4,8 +4,6 @@ Two known differences are left out. We refuse the template `{{.}}`, which Docker
 accept the image `A/b`, as current engines do and 20.10 does not.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 

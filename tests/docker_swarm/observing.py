@@ -1,7 +1,5 @@
 """Runs a poller or a log follower in a test, and waits for what it reports."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Any

@@ -1,7 +1,5 @@
 """A project to deploy on a real swarm, and a private registry for its images."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

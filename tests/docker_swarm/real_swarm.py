@@ -10,8 +10,6 @@ ends all processes of the nodes, and the bridge's shell removes the files and co
 test's session, because a test that kills a launcher also kills its process's children in other sessions.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -3,8 +3,6 @@
 `advice/test_histories.py` runs the same histories on a real swarm.
 """
 
-from __future__ import annotations
-
 import itertools
 
 import attrs

@@ -1,7 +1,5 @@
 """A real sshd behind the firewall rule of `ufw limit ssh`, in a network namespace of its own. It needs root."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Sequences of polls that are hard to provoke on a real swarm."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.docker_swarm.deploy.exits import KnownValues

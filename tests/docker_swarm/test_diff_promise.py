@@ -1,7 +1,5 @@
 """Compares the diff of a deploy with what a real Docker then stores, and with the tasks that it replaces."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """`stack deploy` and `stack rm` with `--docker`, on real swarms."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -3,8 +3,6 @@
 `SEQUENCE_SEEDS="4 5 6" python -m pytest -m soak tests/docker_swarm/test_state_sequences.py` runs other seeds.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import time

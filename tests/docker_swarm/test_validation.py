@@ -1,7 +1,5 @@
 """Our validation refuses exactly the specs that a real swarm refuses."""
 
-from __future__ import annotations
-
 import base64
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Serves a fake engine from a trio task instead of a docker process and a thread, so that time can be virtual."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable, Sequence
 from contextlib import suppress

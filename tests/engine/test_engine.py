@@ -1,7 +1,5 @@
 """Finding the engine and sending it requests, against a fake engine on the test's own socket."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Mapping

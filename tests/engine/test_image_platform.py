@@ -1,7 +1,5 @@
 """An image is looked up for the service's `platform`, so that a variant that is present is not pulled again."""
 
-from __future__ import annotations
-
 import json
 from contextlib import aclosing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The rule of one writer, for every combination of its facts."""
 
-from __future__ import annotations
-
 import itertools
 
 import attrs

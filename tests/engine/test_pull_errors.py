@@ -1,7 +1,5 @@
 """A failed pull or an unusable engine address is reported with its cause."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """How an engine in a VM is recognised, and what its paths mean."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

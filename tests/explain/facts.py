@@ -1,7 +1,5 @@
 """Builds the events and facts that are explained."""
 
-from __future__ import annotations
-
 import itertools
 
 from swarmtui.explain.facts import Facts, ReportedRaftState

@@ -1,7 +1,5 @@
 """Explanations of a failing update, and of task events that the records do not reflect yet."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.explain import rules

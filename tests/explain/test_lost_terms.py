@@ -1,7 +1,5 @@
 """Explanations of terms without a winner, missing votes and waiting tasks."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """Copies of an entry from an earlier term are never counted (Raft paper, section 5.4.2 and Figure 8)."""
 
-from __future__ import annotations
-
 from swarmtui.explain import rules
 from swarmtui.explain.entries import Copy, explain_entry
 from swarmtui.explain.facts import ReportedRaftState

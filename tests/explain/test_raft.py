@@ -1,7 +1,5 @@
 """Explanations of elections and log entries, from events built out of the core's real effects."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """Explanations of services and tasks match what the real manager does in a `MiniCluster`."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """A service, its nodes and its tasks."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus

@@ -1,7 +1,5 @@
 """How far a service is from its desired state, computed from its tasks."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.commands.waiting.services import _build_progress

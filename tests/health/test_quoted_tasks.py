@@ -1,7 +1,5 @@
 """Which of a service's tasks a failed command quotes."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.health.quoted_tasks import tasks_to_quote

@@ -1,7 +1,5 @@
 """Which changes between two polls show that a service's steps were ended."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

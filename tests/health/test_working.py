@@ -1,7 +1,5 @@
 """The verdict of `status --wait` on one service."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """Fixtures that create a cluster, and kill its host and nodes when the test ends."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -3,8 +3,6 @@
 A file `grace` in DIRECTORY sets how many seconds a node has to stop before it is killed.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -5,8 +5,6 @@ session, and exits when the power pipe closes. It records what it receives in ha
 A file `behave` in its directory makes it misbehave: refuse, crash, or deaf (it never answers StopNode).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

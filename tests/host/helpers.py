@@ -1,7 +1,5 @@
 """Helpers for the host's tests: small cluster files, process checks and a driver for a host with dummy nodes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager

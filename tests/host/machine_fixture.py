@@ -1,7 +1,5 @@
 """A fixture that creates a cluster, and kills its host and nodes when the test ends."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """A service behind a published port, with servers as its tasks."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """Calls to a host with dummy nodes, and their effects on processes and links. All tests share one cluster."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Process identities and fault durations survive a change of the clock, and the lock identifies a directory's host."""
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os

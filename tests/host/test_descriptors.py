@@ -1,7 +1,5 @@
 """swarmtui raises its own limit of open files, and its child processes get the user's original limit."""
 
-from __future__ import annotations
-
 import resource
 import subprocess
 import sys

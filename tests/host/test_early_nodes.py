@@ -1,7 +1,5 @@
 """Node interpreters that start before the host has loaded its modules."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from pathlib import Path

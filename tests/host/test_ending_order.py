@@ -1,7 +1,5 @@
 """During `down`, services stop before their dependencies."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import attrs

@@ -1,7 +1,5 @@
 """The host's event ring, its log file and process identities."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The fault table, tested with examples and with properties."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 from hypothesis import given

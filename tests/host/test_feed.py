@@ -1,7 +1,5 @@
 """The host's view of one manager's records."""
 
-from __future__ import annotations
-
 from swarmtui.host.feed import ManagerView
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec

@@ -1,7 +1,5 @@
 """`down` finds a cluster's processes whatever state its host is in."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The host reports a stopped process as paused only if its CPU limit cannot be the cause."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 

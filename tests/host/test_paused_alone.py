@@ -1,7 +1,5 @@
 """Resuming a node does not resume a task that was paused by itself."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The host keeps a tag on each pinned image, and never removes one on the strength of an old view."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

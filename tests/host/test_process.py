@@ -1,7 +1,5 @@
 """The host as a real process with dummy nodes: it starts only once, and its nodes never outlive it."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

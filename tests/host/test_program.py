@@ -1,7 +1,5 @@
 """The processes that swarmtui starts import the standard library, whatever is installed beside the package."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

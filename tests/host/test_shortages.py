@@ -1,7 +1,5 @@
 """The host survives running out of processes, threads, descriptors or disk space."""
 
-from __future__ import annotations
-
 import errno
 import itertools
 import json

@@ -1,7 +1,5 @@
 """What `down` makes of a service that the user has stopped."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """Slow motion: the stretched clock, the order in which the pace changes, and its expiry."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

@@ -1,7 +1,5 @@
 """The table's subsets agree with a search of all tasks."""
 
-from __future__ import annotations
-
 import random
 
 from swarmtui.host.task_table import TaskTable

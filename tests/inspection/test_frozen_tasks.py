@@ -1,7 +1,5 @@
 """Finding the tasks that another program has paused or killed, while their records say that they run."""
 
-from __future__ import annotations
-
 import os
 import signal
 from functools import partial

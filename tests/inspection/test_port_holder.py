@@ -1,7 +1,5 @@
 """Every message names the holder of a port in the same words."""
 
-from __future__ import annotations
-
 import os
 import pwd
 import socket

@@ -1,7 +1,5 @@
 """A task's resource usage is the sum over its processes."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """Tab completion, as a table of cases and in real bash, zsh and fish."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

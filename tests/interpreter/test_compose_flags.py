@@ -1,7 +1,5 @@
 """Every command and option in the help of the real Docker Compose is accepted, or refused with an alternative."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The exact output of tables, JSON, plain text and templates."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.framework.errors import WrongUsage

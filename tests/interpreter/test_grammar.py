@@ -1,7 +1,5 @@
 """Command lines parse as users type them, and each mistake gives a one-line error with exit code 2."""
 
-from __future__ import annotations
-
 import re
 from importlib import import_module
 from pathlib import Path

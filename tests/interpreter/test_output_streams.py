@@ -1,7 +1,5 @@
 """A command writes all of its output or fails, however its standard output is set up."""
 
-from __future__ import annotations
-
 import os
 import resource
 import select

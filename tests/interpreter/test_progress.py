@@ -1,7 +1,5 @@
 """The progress of `up` and `down` on a terminal and in a pipe."""
 
-from __future__ import annotations
-
 import io
 import os
 import re

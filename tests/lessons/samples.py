@@ -1,7 +1,5 @@
 """Valid lesson files, for tests to add to."""
 
-from __future__ import annotations
-
 BEGINNING = """title = "Mine"
 goal = "See it."
 prediction = { question = "Who?", answer = 2, because = "So." }

@@ -1,7 +1,5 @@
 """Lesson files: the built-in ones are complete, and mistakes are reported with their lines."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Plays lessons on the virtual cluster. The student's commands come from other processes, as from another terminal."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import AsyncIterator, Sequence

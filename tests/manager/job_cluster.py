@@ -1,7 +1,5 @@
 """A `MiniCluster` for jobs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import attrs

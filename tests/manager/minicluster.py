@@ -4,8 +4,6 @@ Each proposal is applied at its own index, at once or, with `lag`, a few rounds 
 deadline. The invariants are checked after every transaction.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 from collections import deque

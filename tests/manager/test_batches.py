@@ -1,7 +1,5 @@
 """Large amounts of work are done in batches, so that the leader keeps sending heartbeats."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

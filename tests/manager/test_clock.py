@@ -1,7 +1,5 @@
 """Jumps of the wall clock do not change the manager's decisions."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

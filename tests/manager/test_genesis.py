@@ -1,7 +1,5 @@
 """The initial records of a cluster, and orphaned tasks."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.manager.genesis import cluster_record, genesis

@@ -1,7 +1,5 @@
 """A lease expires once it has not been renewed for its TTL, and never earlier, across leader changes."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.manager.dispatcher.silence_clock import OVERSLEPT_S, RECHECK_DELAY_S

@@ -3,8 +3,6 @@
 Throughout, no slot has two runnable tasks, or two processes on reachable nodes.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The role manager with a fake Raft membership: promotion, demotion, refusals and removed members."""
 
-from __future__ import annotations
-
 import itertools
 
 import attrs

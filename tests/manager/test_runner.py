@@ -1,7 +1,5 @@
 """The manager running in trio, with a fake leadership and fake sessions."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Filters, explanations, ranking, guards and the enforcer."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.constraints import meets_placement

@@ -1,7 +1,5 @@
 """The spread tree against a naive oracle, and the ranking of nodes."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 from hypothesis import given

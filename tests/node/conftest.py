@@ -1,7 +1,5 @@
 """A fixture with a node that leads alone."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.node.sole_leader import start_sole_leader

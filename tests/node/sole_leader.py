@@ -1,7 +1,5 @@
 """Helpers that run a fresh Raft member under the node's driver, with a disk whose timing the test controls."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

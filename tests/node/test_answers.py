@@ -1,7 +1,5 @@
 """A manager's answers to a quorum read: immediate, unconfirmed, and with an attestation."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any, cast
 

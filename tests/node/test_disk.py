@@ -1,7 +1,5 @@
 """Which disk writes the event loop waits for, and that a slow disk does not stall it."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any
 

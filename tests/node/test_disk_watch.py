@@ -1,7 +1,5 @@
 """The manager's periodic disk check, and when it makes the manager refuse writes."""
 
-from __future__ import annotations
-
 import errno
 import os
 from contextlib import closing

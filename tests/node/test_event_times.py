@@ -1,7 +1,5 @@
 """In slow motion an event's text gives the same times as its explanation."""
 
-from __future__ import annotations
-
 import trio
 
 from swarmtui.explain.elections import describe_reason

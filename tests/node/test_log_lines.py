@@ -1,7 +1,5 @@
 """The displayed log marks entries that had no effect."""
 
-from __future__ import annotations
-
 from swarmtui.node.reporting.log_lines import log_lines
 from tests.node.sole_leader import put
 

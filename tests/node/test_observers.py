@@ -1,7 +1,5 @@
 """An observer receives all buffered events, however many there are."""
 
-from __future__ import annotations
-
 import trio
 
 from swarmtui.node.reporting.events import READER_EVENTS_MAX, Events

@@ -1,7 +1,5 @@
 """The outcome of writes whose entries are overwritten. The test plays the four peers of one member."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 import pytest

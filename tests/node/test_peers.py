@@ -1,7 +1,5 @@
 """Redialling peers, and reporting a refused dial, which is the only proof that a peer is dead."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import trio

@@ -1,7 +1,5 @@
 """Watching every record change in order, including resuming after an index."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import AsyncIterator
 

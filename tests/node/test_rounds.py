@@ -1,7 +1,5 @@
 """The leader batches concurrent proposals, and never delays one to fill a batch."""
 
-from __future__ import annotations
-
 import trio
 import trio.testing
 

@@ -1,7 +1,5 @@
 """Disables Hypothesis's deadline, because test machines are busy."""
 
-from __future__ import annotations
-
 from hypothesis import settings
 
 settings.register_profile("patient", deadline=None)

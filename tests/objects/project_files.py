@@ -1,7 +1,5 @@
 """Helpers that parse a project from several Compose files, as `up` does."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 import pytest

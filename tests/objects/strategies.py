@@ -1,7 +1,5 @@
 """Generates stored objects for property tests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import attrs

@@ -1,7 +1,5 @@
 """The address by which tasks and the console reach a service."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.addresses import published_address, published_addresses

@@ -1,7 +1,5 @@
 """Examples of `depends_on` conditions that are and are not met."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Events are read and written through their declarations. These tests check the spellings that mypy cannot."""
 
-from __future__ import annotations
-
 import re
 import string
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Parsing and validating `healthcheck` and `depends_on` in a cluster file."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.specs import Dependency, HealthConfig, ServiceSpec

@@ -1,7 +1,5 @@
 """How a key's value is shown in the log and on a chip."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.line_text import VALUE_LENGTH_MAX, describe_value

@@ -1,7 +1,5 @@
 """What is hidden in the quoted output and the recorded specs of a local cluster, and what stays readable."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.credentials.local import credentials_of, hide_in_line, without_credentials

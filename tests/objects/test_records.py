@@ -1,7 +1,5 @@
 """Derived properties of records."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.records import KeyValue, Task

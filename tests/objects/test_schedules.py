@@ -1,7 +1,5 @@
 """Computing schedules, and parsing jobs from files."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 import pytest

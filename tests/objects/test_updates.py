@@ -1,7 +1,5 @@
 """Every command in every phase of an update, checked against the table in the docstring of `objects.updates`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import attrs

@@ -1,7 +1,5 @@
 """Tasks, and network faults between them."""
 
-from __future__ import annotations
-
 from swarmtui.objects.faults.traffic import Conditions, Delay, End, EndKind, TaskPlace
 
 WEB1, WEB2 = TaskPlace("n1", "web", "1"), TaskPlace("n2", "web", "2")

@@ -1,7 +1,5 @@
 """Parsing of commands, and conflicts between the ports that their programs listen on."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Env files are parsed as Docker Compose does; an invalid line is reported and does not affect the others."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

@@ -1,7 +1,5 @@
 """The line of a TOML key, and values that must not depend on other text in the file."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.parsing.tables import WrittenInteger, as_scalar_text

@@ -1,7 +1,5 @@
 """Any path that a user names is either read or refused promptly."""
 
-from __future__ import annotations
-
 import os
 import threading
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A YAML text is parsed once, however often it is read."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

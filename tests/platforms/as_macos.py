@@ -8,8 +8,6 @@ The tests get their own process and network namespaces, so a bug cannot kill oth
 free.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """A typical session with the demo cluster on the macOS code path: directly on a Mac, simulated on Linux."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Errors that only macOS or Windows produce, simulated."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

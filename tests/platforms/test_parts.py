@@ -1,7 +1,5 @@
 """The portable implementations, compared with the Linux ones and with the refusals that macOS is known for."""
 
-from __future__ import annotations
-
 import errno
 import os
 import signal

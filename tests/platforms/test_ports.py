@@ -1,7 +1,5 @@
 """Finding out whether a port is taken does not disturb the program that has it."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest

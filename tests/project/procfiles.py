@@ -1,7 +1,5 @@
 """Reads a Procfile from its text."""
 
-from __future__ import annotations
-
 from swarmtui.project.cluster_file import ClusterFile, parse_project
 from swarmtui.project.file_text import FileText
 

@@ -1,7 +1,5 @@
 """Parsing of cluster.toml: valid files, and the error message for each kind of mistake."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Durations, sizes, variables and templates, by example and by property."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

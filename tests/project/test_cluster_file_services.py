@@ -1,7 +1,5 @@
 """Parsing of `[services.NAME]`: valid keys, and the error message for each invalid one."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.specs import (

@@ -1,7 +1,5 @@
 """Text in a Compose file reaches the program as Compose would pass it."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """An extreme value anywhere in a user's file is accepted or refused with a message, never an internal error."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

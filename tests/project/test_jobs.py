@@ -1,7 +1,5 @@
 """Compose's top-level `jobs`. The rules come from Docker's reference; no Compose with jobs was at hand to compare."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.specs import ReplicatedJobMode

@@ -1,7 +1,5 @@
 """Keys mean the same in any case, while the user's own names keep theirs."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

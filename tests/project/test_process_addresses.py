@@ -1,7 +1,5 @@
 """The addresses at which a process reaches the project's other services."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

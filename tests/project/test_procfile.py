@@ -1,7 +1,5 @@
 """Each line of a Procfile becomes a service that runs in a shell, with the port that foreman would give it."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.states import RestartCondition

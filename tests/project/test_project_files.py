@@ -1,7 +1,5 @@
 """A Compose file gives the same specs as the equivalent cluster.toml, and is validated in the same way."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

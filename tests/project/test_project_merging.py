@@ -1,7 +1,5 @@
 """Merging, `extends` and `include` follow Compose's rules, and errors keep their file and line."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.specs import PortConfig

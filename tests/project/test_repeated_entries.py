@@ -1,7 +1,5 @@
 """A merge drops a later step, hook, GPU request or watch rule that equals an earlier one."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.project.cluster_file import ClusterFile

@@ -1,7 +1,5 @@
 """The plugin in real runs of pytest. The suites have several tests each, because a cluster takes seconds to start."""
 
-from __future__ import annotations
-
 import socket
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Fixtures with clusters of Raft cores."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

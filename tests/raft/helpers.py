@@ -1,7 +1,5 @@
 """Builds entries, messages and snapshots that n2 sends to n1."""
 
-from __future__ import annotations
-
 import zlib
 
 from swarmtui.raft.configuration import Configuration, Member

@@ -1,7 +1,5 @@
 """A cluster of Raft cores in one process, with a perfect network and disk unless a test cuts them."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from typing import Any

@@ -32,8 +32,6 @@ advanced. SWARMTUI_REWRITE=1 regenerates the output, so that the diff can be rev
     data [n1 ...]                     print each node's committed proposals
 """
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from collections.abc import Iterable

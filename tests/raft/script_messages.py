@@ -1,7 +1,5 @@
 """The network of the golden scripts: messages wait in queues until a command delivers or drops them."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 

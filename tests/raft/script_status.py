@@ -1,7 +1,5 @@
 """Formats a node's status as one line, for the golden scripts."""
 
-from __future__ import annotations
-
 from swarmtui.raft.status import PeerStatus, Status
 from swarmtui.raft.text import catch_up_line
 

@@ -1,7 +1,5 @@
 """Quorum reads: what each member attests, and which attestations allow a read."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.raft.attestation import Attestation, attest, is_read_linearizable

@@ -1,7 +1,5 @@
 """One vote per term, which counts as durable only once its Write has completed."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.raft.ballot import Ballot

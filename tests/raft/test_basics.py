@@ -1,7 +1,5 @@
 """The basics on a small cluster: election, replication, commit and the loss of a leader."""
 
-from __future__ import annotations
-
 from swarmtui.raft.effects import Accepted, Narrate, Refused, RoleChanged
 from swarmtui.raft.entries import EntryKind
 from swarmtui.raft.inputs import CampaignAsked, LeaderLost, Proposed, ReadAsked, TransferAsked

@@ -1,7 +1,5 @@
 """Membership changes: every quorum of one configuration intersects every quorum of the next."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import msgspec

@@ -1,7 +1,5 @@
 """Checks that the Raft pages list every scenario and bug, and that everything they name exists."""
 
-from __future__ import annotations
-
 import ast
 import re
 from functools import cache

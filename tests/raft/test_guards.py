@@ -1,7 +1,5 @@
 """Safety checks that no numbered scenario covers. Each has a mutation that only these tests detect."""
 
-from __future__ import annotations
-
 import zlib
 
 import pytest

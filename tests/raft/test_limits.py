@@ -1,7 +1,5 @@
 """Invalid messages from peers, the limits on requests, compaction and snapshot installation."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.raft.effects import (

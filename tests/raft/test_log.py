@@ -1,7 +1,5 @@
 """The log, compared with a naive model under any sequence of appends, truncations, compactions and completed writes."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st

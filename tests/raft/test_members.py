@@ -1,7 +1,5 @@
 """A configuration takes effect when appended and is reverted by truncation. Learners never count."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.raft import log_changes

@@ -1,7 +1,5 @@
 """Membership changes on the leader, and their effect on the members that leave."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

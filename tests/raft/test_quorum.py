@@ -1,7 +1,5 @@
 """Quorum arithmetic against a naive oracle (openraft#1802)."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import pytest

@@ -1,7 +1,5 @@
 """Every reason that the core gives is in the table, has its operands and formats as one line."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re
@@ -58,9 +56,9 @@ def test_effects_and_steps_take_reasons_and_no_texts():
     for effect in (Refused, ReadRefused, RoleChanged, Expelled):
         assert get_type_hints(effect)["why"] is Why
     for method in (RaftCore.become_follower, RaftCore.emit_role_changed, RaftCore.drop):
-        assert inspect.signature(method).parameters["why"].annotation == "Why"
+        assert inspect.signature(method).parameters["why"].annotation is Why
     for method in (RaftCore.begin_election, RaftCore.become_candidate, RaftCore.become_leader, Candidate.__init__):
-        assert inspect.signature(method).parameters["cause"].annotation == "Why"
+        assert inspect.signature(method).parameters["cause"].annotation is Why
     narrated = [
         (path.name, call.lineno)
         for path in sorted(PACKAGE.glob("*.py"))

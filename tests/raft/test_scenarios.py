@@ -1,7 +1,5 @@
 """The scenarios of tests/raft/README.md that are easier to write in Python than as golden scripts."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

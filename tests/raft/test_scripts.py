@@ -1,7 +1,5 @@
 """Runs the golden scripts in `scripts/`. See `script.py` for their language; SWARMTUI_REWRITE=1 regenerates them."""
 
-from __future__ import annotations
-
 import os
 from itertools import zip_longest
 

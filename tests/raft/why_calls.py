@@ -1,7 +1,5 @@
 """Finds the reasons that the source of the Raft core gives."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

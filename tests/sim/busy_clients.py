@@ -1,7 +1,5 @@
 """The parameters and seeds of simulations with busy clients."""
 
-from __future__ import annotations
-
 from swarmtui.sim.parameters import NetworkParameters, Parameters
 
 SEEDS = 30

@@ -1,7 +1,5 @@
 """Test support for the linearizability checker: operation builders, a history generator and a brute-force oracle."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import random

@@ -1,7 +1,5 @@
 """Quorum reads stay linearizable in runs with constant faults and stale leaders."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import attrs

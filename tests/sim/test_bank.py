@@ -1,7 +1,5 @@
 """Simulated transfers keep their total, and only that check notices a write that is applied in part."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import attrs

@@ -1,7 +1,5 @@
 """The simulator's history check detects wrong responses, which these tests plant as real systems have had them."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """The checks of watches and locks pass with the real client logic, and notice bugs that are planted in it."""
 
-from __future__ import annotations
-
 import re
 
 import attrs

@@ -1,7 +1,5 @@
 """Simulated quorum loss: a survivor starts a new epoch, new members join, and old members learn of their removal."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -3,8 +3,6 @@
 The same simulated clusters pass with the real recovery, and lose acknowledged writes with one that reads the cache.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure

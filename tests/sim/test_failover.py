@@ -4,8 +4,6 @@ With refused connections as hints, the next leader commits within tens of millis
 term, even on a busy machine where one vote takes longer than all early attempts together.
 """
 
-from __future__ import annotations
-
 import statistics
 
 import pytest

@@ -1,7 +1,5 @@
 """The time that a simulated cluster gets to recover. Two seeds in `seeds.txt` cover long transfers of a snapshot."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """Simulated jobs under random commands, node crashes, leader changes and clock changes."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

@@ -1,7 +1,5 @@
 """The linearizability checker accepts good histories, rejects bad ones, and agrees with brute force."""
 
-from __future__ import annotations
-
 import random
 
 import attrs

@@ -1,7 +1,5 @@
 """Regression tests for the simulator's own disk model and message count."""
 
-from __future__ import annotations
-
 import random
 
 from swarmtui.raft.configuration import Configuration, Member

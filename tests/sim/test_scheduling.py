@@ -1,7 +1,5 @@
 """The manager's loops and simulated agents under random faults, and the detection of planted bugs."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -4,8 +4,6 @@
 SWARMTUI_SIM_SEED sets the first seed, and SWARMTUI_SIM_SEEDS the count.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 import os

@@ -1,7 +1,5 @@
 """Simulated updates with good and bad versions, every restart policy, and random interruptions."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import attrs

@@ -1,7 +1,5 @@
 """Fixtures with logs on a simulated disk."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.storage.stored_node import Node

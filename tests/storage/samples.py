@@ -1,7 +1,5 @@
 """A node's identity, and a snapshot that arrives in chunks."""
 
-from __future__ import annotations
-
 import hashlib
 
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry

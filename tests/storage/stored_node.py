@@ -1,7 +1,5 @@
 """A log on a simulated disk, with segments small enough to fill in a few writes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

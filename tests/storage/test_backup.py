@@ -1,7 +1,5 @@
 """Backup files are verified in full, replaced only on request, and never left half written."""
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

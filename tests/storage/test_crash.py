@@ -4,8 +4,6 @@ A script of writes, truncations, compactions and snapshots is interrupted at eac
 lost. The recovered log must equal the state just before or just after the interrupted call.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Obsolete files are durably unlinked first, and their space is then freed gradually."""
 
-from __future__ import annotations
-
 import errno
 import itertools
 import os

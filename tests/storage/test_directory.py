@@ -1,7 +1,5 @@
 """A node directory's identity and lock, and the atomic replacement of small files."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A frame that is cut anywhere counts as torn, and one that is changed anywhere as damaged."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st

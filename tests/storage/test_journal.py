@@ -1,7 +1,5 @@
 """The journal keeps ten minutes within its size, whatever happens to its process or its disk."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

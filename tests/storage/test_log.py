@@ -1,7 +1,5 @@
 """The log on disk: written data is recovered, and damage is refused with a precise error."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Sequence

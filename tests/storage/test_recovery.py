@@ -1,7 +1,5 @@
 """A new epoch keeps the survivor's whole log, excludes the old members, and begins atomically."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterable
 from pathlib import Path

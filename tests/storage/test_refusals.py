@@ -4,8 +4,6 @@ After a refusal (no descriptor, space or permission), retrying the same write is
 cache still shows data that never reached the disk.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import random

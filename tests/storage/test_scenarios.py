@@ -11,8 +11,6 @@ the disk is full                                a new segment is refused; acknow
 the directory is in use, or another node's      refused
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import random

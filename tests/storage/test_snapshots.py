@@ -1,7 +1,5 @@
 """Snapshot files are atomic and verified, and an interrupted transfer resumes."""
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 from typing import TYPE_CHECKING

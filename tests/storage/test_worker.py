@@ -1,7 +1,5 @@
 """The disk thread runs jobs in order, one at a time, outside the event loop."""
 
-from __future__ import annotations
-
 import os
 import threading
 import time

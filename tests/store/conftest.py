@@ -1,7 +1,5 @@
 """A fixture with an empty store."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.store.fed_store import Log

@@ -1,7 +1,5 @@
 """A store that tests feed with transactions directly."""
 
-from __future__ import annotations
-
 from swarmtui.objects.encoding import codec
 from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Operation, Result, Transaction

@@ -1,7 +1,5 @@
 """`apply` is deterministic and accepts any input: garbage gives a result, and indexes and replicas stay consistent."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import attrs

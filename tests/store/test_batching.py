@@ -1,7 +1,5 @@
 """Which transactions may share an entry."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.encoding import codec

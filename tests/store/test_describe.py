@@ -1,7 +1,5 @@
 """The one-line descriptions of transactions in `raft log` and the console."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import pytest

@@ -1,7 +1,5 @@
 """The rules of every operation: its effect, its result and what it leaves unchanged."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import attrs

@@ -1,7 +1,5 @@
 """The store's scenarios in tests/raft/README.md: retried requests and expired sessions."""
 
-from __future__ import annotations
-
 from swarmtui.objects.encoding import codec
 from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Put, Result, Transaction, Verdict

@@ -1,7 +1,5 @@
 """A service never refers to a missing secret, and only the nodes of its tasks receive the value."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """Client sessions: a retried request is applied once, and a request of an expired session never."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The sharded map behaves like a dict, and its frozen views never change, even when another thread reads them."""
 
-from __future__ import annotations
-
 import gc
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Snapshots restore the whole store. Truncation, corruption and newer formats are refused."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import msgspec

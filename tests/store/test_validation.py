@@ -1,7 +1,5 @@
 """Each limit's error message states what would be valid."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """A watch delivers every change once and in order, from any retained index, or else a single Resync."""
 
-from __future__ import annotations
-
 import sys
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The store reports which entries changed nothing, and why."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import pytest

@@ -3,8 +3,6 @@
 A test's time includes its fixtures, and the child processes that it has waited for.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Generator
 

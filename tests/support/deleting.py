@@ -1,7 +1,5 @@
 """Deletes the directory of a cluster that may be running."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A real network outage, made with nftables in a private network namespace."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import shutil

@@ -3,8 +3,6 @@
 It imports nothing of the tests, because the previous release's tests run with a copy of it.
 """
 
-from __future__ import annotations
-
 import pytest
 
 

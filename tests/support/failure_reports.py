@@ -3,8 +3,6 @@
 Assertions in helper modules show their values. A failed test gets the events and the logs of its real clusters.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 import weakref

@@ -4,8 +4,6 @@ Each fork has its own directory, environment and streams, and starts as `python 
 import path, locale, signals and limits, so a test of those needs a fresh interpreter.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import json

@@ -4,8 +4,6 @@
 operands of its expression are evaluated, each by itself.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Lists the files of a cluster that is running. `Path.rglob` and `Path.stat` fail if it deletes one meanwhile."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs a whole suite of tests from within one test."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

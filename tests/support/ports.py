@@ -3,8 +3,6 @@
 Each test process locks its own block of ports, so that parallel workers and suites never collide.
 """
 
-from __future__ import annotations
-
 import random
 import socket
 from functools import cache

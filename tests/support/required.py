@@ -1,7 +1,5 @@
 """A pytest plugin: with CI=true, a test that would be skipped for a missing program or privilege fails instead."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Generator
 

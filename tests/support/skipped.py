@@ -1,7 +1,5 @@
 """A pytest plugin: `--save-skipped=FILE` lists the skipped tests, so that root can run them with `pytest @FILE`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -3,8 +3,6 @@
 Every worker would otherwise import it, and expand its parameters.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from pathlib import Path

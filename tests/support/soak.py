@@ -8,8 +8,6 @@ With `--soak-minutes`, the files share that time. Each runs its cases in a new r
 and always runs at least one. A case that has begun is finished.
 """
 
-from __future__ import annotations
-
 import random
 import secrets
 import time

@@ -4,8 +4,6 @@ It replaces the variables, the home, temporary and working directories, the umas
 handling of signals. A test that needs something else sets it itself.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

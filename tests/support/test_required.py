@@ -1,7 +1,5 @@
 """CI cannot pass by skipping the tests that need an engine or a server."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Only a file whose tests are all deselected is left out of the collection."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.slow_files import DEFAULT_SELECTION, has_no_default_tests

@@ -1,7 +1,5 @@
 """Every test is in a tier that runs it, and the soak tier keeps to its time."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The tests see nothing of the user's shell, home directory or checkout."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

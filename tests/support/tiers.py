@@ -1,7 +1,5 @@
 """Marks that decide which tests run where."""
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 

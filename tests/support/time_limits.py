@@ -3,8 +3,6 @@
 On a busy machine, a test can take many times as long as it does alone. The limit only ends a test that hangs.
 """
 
-from __future__ import annotations
-
 import pytest
 
 LIMITS_S = {"slow": 600, "release": 1200}  # by mark

@@ -4,8 +4,6 @@ The clock jumps whenever all tasks wait, so nothing that the test waits for may 
 pytest-trio uses a clock only if the test itself has the fixture as a parameter.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """A program's output cannot affect the rest of the screen."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """`run_in_thread` also works when no thread can be started."""
 
-from __future__ import annotations
-
 import threading
 
 import pytest

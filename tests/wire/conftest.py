@@ -1,7 +1,5 @@
 """Fixtures with the certificates of two clusters."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.wire.connections import Certified

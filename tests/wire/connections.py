@@ -1,7 +1,5 @@
 """A cluster's certificates, and connections over real TLS or in memory."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 from pathlib import Path
 

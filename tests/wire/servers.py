@@ -1,7 +1,5 @@
 """A listening server, and the check that it still accepts a node."""
 
-from __future__ import annotations
-
 import trio
 import trio.testing
 

@@ -1,7 +1,5 @@
 """The admin socket admits only the admin, and any obstacle makes the client fall back to TLS."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -1,7 +1,5 @@
 """A program that leaks connections loses only its own, and learns why."""
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack
 
 import pytest

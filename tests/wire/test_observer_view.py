@@ -1,7 +1,5 @@
 """An observer, who is not shown the values of variables, judges a service as an admin does."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.records import Service, Task, TaskStatus, UpdateStatus

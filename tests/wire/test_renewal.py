@@ -1,7 +1,5 @@
 """Neither certificate renewal nor a wrong clock locks a peer out."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A task can access only `kv`, and an observer sees no passwords."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """`raft` cannot import the protocol's rule names, so this test checks that they match."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.raft.reasons import REASONS

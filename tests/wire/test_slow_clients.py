@@ -1,7 +1,5 @@
 """The memory used for clients that do not read is bounded, and is freed when they disconnect."""
 
-from __future__ import annotations
-
 import gc
 import weakref
 

@@ -6,8 +6,6 @@ file to clean up at its next start. The host also uses the file at `down`, to re
 networks. Only objects with this cluster's labels are removed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

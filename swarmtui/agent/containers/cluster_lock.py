@@ -1,7 +1,5 @@
 """File locks that let the nodes take turns: to create networks and volumes, to take addresses, and to run steps."""
 
-from __future__ import annotations
-
 import contextlib
 import enum
 import fcntl

@@ -3,8 +3,6 @@
 Each such case is a `DataUse`. `engine.one_writer` decides whether it is harmless, needs a warning or must be refused.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

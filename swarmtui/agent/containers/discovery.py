@@ -6,8 +6,6 @@ connections survive. An engine grants that only on a network with a configured s
 network the task has the names for as long as it runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 

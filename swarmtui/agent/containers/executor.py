@@ -3,8 +3,6 @@
 Missing images are pulled. While the engine is unreachable, tasks wait for it and report that in their status.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import secrets

@@ -5,8 +5,6 @@ tmpfs is therefore mounted over it. The tmpfs is writable, so that `chown` still
 mounts `.swarmtui/`, or a path inside it, sees the real files.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Runs a container's `post_start` and `pre_stop` commands, and records their output with the task's."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import partial
 

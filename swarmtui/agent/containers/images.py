@@ -1,7 +1,5 @@
 """Pulls the images that a task's containers need, if the engine lacks them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ While the engine is unreachable, the task's status says so. The task keeps its c
 task (`reuse`).
 """
 
-from __future__ import annotations
-
 import contextlib
 import signal as signals
 from collections.abc import Callable, Mapping

@@ -3,8 +3,6 @@
 The container is created under a unique name and then renamed, so a name conflict never keeps a task from starting.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Mapping
 

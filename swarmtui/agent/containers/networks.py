@@ -1,7 +1,5 @@
 """Attaches a container to its networks, or to the network namespace of another service."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Mapping
 from pathlib import Path

@@ -3,8 +3,6 @@
 These are added last because they depend on the engine: its containers, its API version and its address.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from typing import Any

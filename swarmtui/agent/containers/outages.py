@@ -1,7 +1,5 @@
 """Waits for an unreachable engine, and says so in the task's status."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 

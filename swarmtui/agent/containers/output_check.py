@@ -3,8 +3,6 @@
 It reads the engine's stream, because the stored output also has the lines of steps and hooks, which must not pass it.
 """
 
-from __future__ import annotations
-
 import codecs
 
 from swarmtui.agent.task.output import TextSearch

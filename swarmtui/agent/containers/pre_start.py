@@ -8,8 +8,6 @@ The kernel releases the lock of a node that dies. The next holder first removes 
 two runs never overlap.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import json

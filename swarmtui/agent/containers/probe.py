@@ -1,7 +1,5 @@
 """Runs one health check of a container: commands run inside it, HTTP and TCP checks from the node."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Callable
 from contextlib import suppress

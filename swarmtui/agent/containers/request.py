@@ -3,8 +3,6 @@
 A container gets only the variables that its service declares, and none from the user's shell.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping
 from pathlib import Path

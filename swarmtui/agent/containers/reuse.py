@@ -7,8 +7,6 @@ Task files are mounted through a symbolic link, which is updated for each new ta
 that it first mounted, so the secret files themselves pass from task to task, and are empty in between.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 from functools import partial

@@ -1,7 +1,5 @@
 """The labels by which a node recognizes a container that it may reuse, also after a reboot or an upgrade."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ Source code, system directories and sockets are shared on purpose. That holds ev
 `/data`, which otherwise suggests a database (`engine.database_signs`).
 """
 
-from __future__ import annotations
-
 import os
 import re
 import stat

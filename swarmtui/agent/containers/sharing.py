@@ -1,7 +1,5 @@
 """Finds the containers whose namespaces or volumes a container shares, and the mounts that it inherits from them."""
 
-from __future__ import annotations
-
 import json
 import posixpath
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Reads the state of a container from its engine."""
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from swarmtui.engine.api import Engine, EngineRefused

@@ -3,8 +3,6 @@
 Its output goes into the task's log. It is recorded separately, so that an error never quotes another program's line.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Mapping
 from typing import Any

@@ -6,8 +6,6 @@ The launcher reads the pipes, so the output is throttled like that of a process.
 `start_recording` to `finish_recording`. The engine's streams are opened again after each outage or restart.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from contextlib import suppress

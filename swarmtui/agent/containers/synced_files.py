@@ -1,7 +1,5 @@
 """Copies the files that `watch` has synced into a container that is about to start."""
 
-from __future__ import annotations
-
 import tempfile
 
 from swarmtui.agent.containers.request import ContainerPlan

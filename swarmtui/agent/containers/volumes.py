@@ -5,8 +5,6 @@ slot and the path, so the slot's next container finds it on any node, even after
 name, and so may a new image (`markers.filled_volumes`). Only `down --volumes` deletes such a volume.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

@@ -10,8 +10,6 @@ TEXT is bytes decoded as Latin-1. A slow client briefly delays the task's output
 output instead, and is told so once. A task that does not read its input makes its clients wait.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import os

@@ -4,8 +4,6 @@ The launcher's modules are compiled once and passed to the new interpreter in tw
 and the marshalled code.
 """
 
-from __future__ import annotations
-
 import contextlib
 import marshal
 import os

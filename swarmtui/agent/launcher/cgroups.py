@@ -4,8 +4,6 @@ A task's cgroup is a child of the node's. In version 2 it is a sibling, because 
 controllers to its children. No sibling is created if the task would escape the node's systemd unit or limits.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 

@@ -4,8 +4,6 @@ If the launcher is killed, the kernel kills every task's main process. `Launcher
 processes, reports every task as lost, and starts a new launcher.
 """
 
-from __future__ import annotations
-
 import array
 import contextlib
 import itertools

@@ -29,8 +29,6 @@ Strings for the kernel (argv, env, cwd, output) are encoded with `to_text`, beca
 different locales.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import struct

@@ -4,8 +4,6 @@ Each limit is enforced by a cgroup where possible, and otherwise by polling. Pol
 memory or process limit, and pauses one that exceeds its CPU budget until the budget has refilled.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

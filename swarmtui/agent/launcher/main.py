@@ -7,8 +7,6 @@ The loop blocks in poll() until there is a request, task output or SIGCHLD. Whil
 periodic checks of `shortage` and `limits`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import select

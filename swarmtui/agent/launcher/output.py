@@ -4,8 +4,6 @@ The launcher reads the pipes so that a task that floods its output cannot stall 
 elections. Each task is throttled to OUTPUT_BYTES_PER_S; beyond that it blocks on its pipe.
 """
 
-from __future__ import annotations
-
 import binascii
 import codecs
 import contextlib

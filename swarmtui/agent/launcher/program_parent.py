@@ -16,8 +16,6 @@ This process shares its parent's terminal but is not suspended by Ctrl-Z, so the
 program.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import select

@@ -6,8 +6,6 @@ started the most processes and threads. The more processes a task started, the s
 runs the real culprit acts first. Long-running processes do not count.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

@@ -6,8 +6,6 @@ user's limit on open files, and sets the task's label. A plain fork is safe here
 second thread.
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

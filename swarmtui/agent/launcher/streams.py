@@ -6,8 +6,6 @@ kind          stdin        stdout and stderr
 "terminal"    one pseudo-terminal for all three
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 

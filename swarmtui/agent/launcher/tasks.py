@@ -5,8 +5,6 @@ first get that signal and the rest of the grace period. The exit is reported onc
 that now belong to another user or are stuck in the kernel.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

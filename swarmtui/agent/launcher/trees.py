@@ -16,8 +16,6 @@ A PID can be reused as soon as its process is reaped, so a process's start time 
 signalled. A process that switched to another user (`sudo`) is found but cannot be signalled.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

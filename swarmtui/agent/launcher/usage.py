@@ -1,7 +1,5 @@
 """Measures resource usage, cheaply enough to poll ten times a second."""
 
-from __future__ import annotations
-
 from swarmtui.platforms.process_table import Process, ProcessTable
 from swarmtui.platforms.processes import anonymous_memory_bytes, child_pids, read_process, scan
 

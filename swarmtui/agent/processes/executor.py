@@ -1,7 +1,5 @@
 """Runs tasks as local processes, through the node's launcher."""
 
-from __future__ import annotations
-
 import errno
 import functools
 import math

@@ -4,8 +4,6 @@ Processes share the machine's ports, so a response on a task's port may come fro
 Sockets are listed per process, because macOS shows the system-wide list only to root. All methods block.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 A probe returns "" if it passes, or else a short reason. It cleans up after itself when cancelled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from pathlib import Path

@@ -9,8 +9,6 @@ its tasks' connections. For a task that runs as another user, the links lead to 
 These functions block; callers run them in a thread.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -12,8 +12,6 @@ If the task's user or container engine cannot reach this directory, `private/`, 
 same place in `.swarmtui/`. These functions block; callers run them in a thread.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -4,8 +4,6 @@ An `Executor` turns an assigned task into a `Workload`, which is started at most
 `TaskRejected` (Swarm's REJECTED), and later ones `TaskFailed`. Both messages are shown to the user.
 """
 
-from __future__ import annotations
-
 import enum
 import signal as signals
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 The record is in the task's directory. It has only digests of the values, except for PATH.
 """
 
-from __future__ import annotations
-
 import hmac
 import os
 import re

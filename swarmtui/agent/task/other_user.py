@@ -3,8 +3,6 @@
 util-linux's `setpriv` switches the user and then execs the program, so the program remains the task's main process.
 """
 
-from __future__ import annotations
-
 import grp
 import os
 import pwd

@@ -4,8 +4,6 @@
 the event loop responsive. Following polls the file ten times a second.
 """
 
-from __future__ import annotations
-
 import os
 from collections import deque
 from collections.abc import AsyncGenerator, Callable

@@ -1,7 +1,5 @@
 """The `http` and `tcp` health checks, for processes and containers. Each returns "" on success, or else the reason."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from urllib.parse import urlsplit
 

@@ -4,8 +4,6 @@ A port is only checked, not held: the task binds it a moment later. All nodes of
 search starts at a hash of the task ID, which makes collisions unlikely.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Iterable, Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Tells which program a task's command runs, and whether another PATH changes that."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

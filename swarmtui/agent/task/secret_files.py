@@ -1,7 +1,5 @@
 """Stores a task's secrets and configs in `tasks/ID/secrets/` for the task's lifetime. These functions block."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -3,8 +3,6 @@
 The shell reads the path as one word, whatever it contains.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Resolves a path in a task's spec to a path on this machine."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from pathlib import Path

@@ -6,8 +6,6 @@ user and has `SWARMTUI_TASK=<cluster id>/<node id>/<task id>` or the equivalent 
 checks the start time before each signal, in case the PID was reused.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterable

@@ -14,8 +14,6 @@ whoever needs its data kills them first. Containers are found through the engine
 These functions block; callers run them in a thread.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import re

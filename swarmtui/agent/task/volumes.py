@@ -3,8 +3,6 @@
 A service gets a volume by mentioning it, as `{{.Volume "pgdata"}}` or `$SWARMTUI_VOLUME_PGDATA`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Acquires a lock with one lease. Each waiter watches only the key ahead of its own, so a release wakes one waiter."""
 
-from __future__ import annotations
-
 import warnings
 from contextlib import suppress
 

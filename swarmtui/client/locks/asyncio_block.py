@@ -4,8 +4,6 @@ asyncio delivers a cancellation only once, and `Task.cancelling()` stays raised 
 the exception that the running code handles. The cancellation has a message, by which it is recognized.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import Any, cast

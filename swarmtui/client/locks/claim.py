@@ -10,8 +10,6 @@ A write can commit long after its client has given up on the answer. So a client
 lease on the holder's key says who holds the lock.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterable
 from itertools import takewhile

@@ -4,8 +4,6 @@ A context variable has the blocks that the code has entered. Tasks that are star
 tasks and threads do not. A block stops guarding when it ends, and it does not guard the clean-up after its loss.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Awaitable, Callable, Iterator, Sequence

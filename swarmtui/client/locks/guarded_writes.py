@@ -1,7 +1,5 @@
 """Writes keys only if the writer still holds its locks. The store checks that in the write's own transaction."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import ExitStack
 

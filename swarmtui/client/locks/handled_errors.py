@@ -1,7 +1,5 @@
 """Lists the exceptions because of which the running code is in an `except`, a `finally` or an exit method."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 

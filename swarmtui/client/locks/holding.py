@@ -1,7 +1,5 @@
 """The locks of one connection: acquires each, runs its block, and ends its lease however the block ends."""
 
-from __future__ import annotations
-
 import math
 import os
 import re

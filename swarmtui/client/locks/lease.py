@@ -1,7 +1,5 @@
 """The lease of one attempt to hold a lock: creates it, renews it in the background, and releases it."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from contextlib import contextmanager

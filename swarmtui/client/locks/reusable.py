@@ -5,8 +5,6 @@ tell which of several is ending. As a decorator it holds none: each call of the 
 Leaving it while it is not held does nothing, so that a `release()` may follow a failed `acquire()` or another release.
 """
 
-from __future__ import annotations
-
 import inspect
 import threading
 from collections.abc import Awaitable, Callable, Coroutine

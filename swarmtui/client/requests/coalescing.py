@@ -1,7 +1,5 @@
 """Collects the requests that concurrent tasks make into batches, so that a thousand requests cost a few calls."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Generic, TypeVar
 

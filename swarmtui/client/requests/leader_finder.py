@@ -4,8 +4,6 @@ A call that was certainly not sent goes to the next manager. One that was sent b
 and `writes` decides whether to send it again. The manager receives the call in `node.answers`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import trio

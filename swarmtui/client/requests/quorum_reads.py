@@ -8,8 +8,6 @@ A manager that failed is skipped for a while, and one that does not respond, suc
 it does. So a fault delays one read, not every read.
 """
 
-from __future__ import annotations
-
 import math
 from contextlib import suppress
 

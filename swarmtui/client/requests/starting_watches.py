@@ -5,8 +5,6 @@ the watch instead starts after the highest log index that the client has seen. N
 every later linearizable read includes it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import trio

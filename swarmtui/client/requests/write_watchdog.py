@@ -3,8 +3,6 @@
 One task watches all attempts. It searches for the leader only when a response is late.
 """
 
-from __future__ import annotations
-
 import math
 
 import attrs

@@ -3,8 +3,6 @@
 This module calls individual nodes. The modules above it decide which nodes to call and combine their answers.
 """
 
-from __future__ import annotations
-
 import contextlib
 import math
 from collections.abc import AsyncGenerator, Awaitable, Callable

@@ -5,8 +5,6 @@ concurrently. A manager that is still sending data, or that answers a status req
 Any other is *silent*, and is waited for only as long as no manager has responded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Generic, TypeVar
 

@@ -3,8 +3,6 @@
 A *miss* is traffic that a fault should have affected but did not, so that a test may pass without meeting the fault.
 """
 
-from __future__ import annotations
-
 import time
 import warnings
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence

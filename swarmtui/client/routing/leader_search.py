@@ -5,8 +5,6 @@ to have a read confirmed, and the first to succeed ends the search. A search the
 failed managers than with one. `survey` interprets the answers.
 """
 
-from __future__ import annotations
-
 import math
 
 import trio

@@ -4,8 +4,6 @@ A dial continues after its caller has timed out. On a busy machine a handshake c
 and if each call started a new one, none would ever finish.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Tracks the nodes in `cluster.json` and their links as nodes join, leave and change address."""
 
-from __future__ import annotations
-
 import os
 from functools import partial
 from pathlib import Path

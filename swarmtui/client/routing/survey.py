@@ -7,8 +7,6 @@ pre-votes and so hears more. Only two things therefore count as proof: a leader'
 read that a follower has had confirmed.
 """
 
-from __future__ import annotations
-
 import enum
 
 from msgspec import Struct

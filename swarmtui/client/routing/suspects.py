@@ -4,8 +4,6 @@ A suspect is tried last, so that one failed manager delays one request rather th
 polls it until it recovers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 import trio

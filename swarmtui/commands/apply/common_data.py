@@ -1,7 +1,5 @@
 """Finds the volumes and directories that two services of one cluster both write to, and which hold a database."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.agent.containers.data_uses import find_volume_files, read_mount_point

@@ -4,8 +4,6 @@ Compose hands such a mount from the old container to the new one. Without that, 
 after an `up` that leaves out the override file with its volume.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import attrs

@@ -1,7 +1,5 @@
 """What the user is told about a plan that was carried out."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 

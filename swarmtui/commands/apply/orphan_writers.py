@@ -1,7 +1,5 @@
 """Finds the data that a renamed service would share with its old self, which is now an orphan or has been removed."""
 
-from __future__ import annotations
-
 import trio
 
 from swarmtui.agent.task.directory import TaskDirectory

@@ -1,7 +1,5 @@
 """Removes orphans: services that were deleted from the project file."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from swarmtui.commands.apply.file_specs import find_orphans

@@ -1,7 +1,5 @@
 """Finds the processes that would now get other variables, or another program, than when they started."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 
 from swarmtui.agent.task.directory import TaskDirectory

@@ -1,7 +1,5 @@
 """Finds the ports that the project's file takes from one service and gives to another."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 import attrs

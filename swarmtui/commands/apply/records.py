@@ -10,8 +10,6 @@ new containers or anonymous volumes    `container_token` and `volumes_token`
 a service that was left out starts     `run_state`
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

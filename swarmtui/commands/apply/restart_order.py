@@ -5,8 +5,6 @@ it is asked to stop, and would be killed after its grace period. So its callers 
 which line calls which, so all its restarting lines stop together.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest

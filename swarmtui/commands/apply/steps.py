@@ -1,7 +1,5 @@
 """What a plan consists of: a decision for each service, and the steps that carry them out."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping, Sequence
 

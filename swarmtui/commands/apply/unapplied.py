@@ -4,8 +4,6 @@ The files are read again as the command that applied each service read them, and
 So a comment is no change, and neither is a change by hand, a restart or an image that `watch` has built.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence

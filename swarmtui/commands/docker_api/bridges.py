@@ -1,7 +1,5 @@
 """Removes the bridge that stands for one of the cluster's networks in the container engine."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import trio

@@ -5,8 +5,6 @@ recorded. The caller therefore gets no access that they did not have, and if tha
 comes back unchanged.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from contextlib import suppress

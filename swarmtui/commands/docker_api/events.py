@@ -3,8 +3,6 @@
 Past changes are not stored, so the history holds only the creation and the latest update of each existing object.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 

@@ -4,8 +4,6 @@ A "shape" describes valid JSON. It is a Python type, a list that holds the shape
 names to shapes. The type `dict` stands for a mapping of strings, and a `range` for an integer in that range.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from swarmtui.commands.docker_api.messages import ApiError, Json

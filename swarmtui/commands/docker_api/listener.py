@@ -1,7 +1,5 @@
 """Offers the API on a Unix socket that only this user can open."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import AsyncIterator

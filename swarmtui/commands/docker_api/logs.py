@@ -1,7 +1,5 @@
 """Answers `docker service logs` by running swarmtui's own `logs` and encoding its lines as Docker does."""
 
-from __future__ import annotations
-
 import struct
 
 import attrs

@@ -1,7 +1,5 @@
 """The requests, responses and errors that the API's handlers work with."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Converts a network, and the tasks on it, to the JSON that Docker's clients expect."""
 
-from __future__ import annotations
-
 from swarmtui.commands.docker_api.messages import Json
 from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.commands.resources.cluster_networks import Network, service_using

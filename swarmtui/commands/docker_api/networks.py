@@ -4,8 +4,6 @@ The networks are the cluster's (`resources.cluster_networks`), those that plain 
 `ingress`, which stands for the host process's forwarding of published ports.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Answers `docker node`."""
 
-from __future__ import annotations
-
 from http import HTTPStatus
 
 import attrs

@@ -1,7 +1,5 @@
 """Converts a posted service spec to a swarmtui spec, and applies the rules that only the Engine API has."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Sequence
 from http import HTTPStatus

@@ -6,8 +6,6 @@ name, unless the cluster already has such a volume. That exception exists becaus
 the cluster's, and a service from then must not lose its data.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Reads, finds and filters the cluster's objects by Docker's rules."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Finds the handler of a request, and gives each error the status that Docker uses for it."""
 
-from __future__ import annotations
-
 import re
 import traceback
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """Answers `docker secret` and `docker config`. `kind` is one of these two words."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Mapping
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Serves HTTP/1.1 on one connection, with limits on the size and duration of a request."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Converts a service to the JSON that Docker's clients expect, without the fields that only swarmtui has."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 
 import attrs

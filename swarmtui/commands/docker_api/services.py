@@ -1,7 +1,5 @@
 """Answers `docker service`. The docker command implements `docker stack` with the same requests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from http import HTTPStatus
 

@@ -5,8 +5,6 @@ compared with the spec that the client was served, and only the differences are 
 expand image names. Such changes are ignored, because they would replace every task.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

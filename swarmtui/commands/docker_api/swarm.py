@@ -1,7 +1,5 @@
 """Answers `docker swarm`. Of the swarm's settings, only the task history limit can be changed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from http import HTTPStatus
 

@@ -1,7 +1,5 @@
 """Answers `docker version` and `docker info`."""
 
-from __future__ import annotations
-
 import os
 import platform
 

@@ -1,7 +1,5 @@
 """Answers `docker service ps`, `node ps` and `stack ps`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from swarmtui.commands.docker_api.messages import HttpRequest, Json, Response

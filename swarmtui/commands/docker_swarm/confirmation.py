@@ -3,8 +3,6 @@
 If no question is asked, its warnings are printed instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 
 from swarmtui.commands.docker_swarm.reader import read_view

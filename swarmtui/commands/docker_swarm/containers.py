@@ -1,7 +1,5 @@
 """Finds a task's container for `exec`. Only the engine that runs a container can enter it."""
 
-from __future__ import annotations
-
 import shlex
 
 from swarmtui.commands.docker_swarm.docker_cli import docker_command_line

@@ -1,7 +1,5 @@
 """The entry point of every command with `--docker`, from the shell or the console."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from contextlib import AsyncExitStack

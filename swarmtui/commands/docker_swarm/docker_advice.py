@@ -1,7 +1,5 @@
 """Words the docker command to run in place of one that is not available with `--docker`."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 

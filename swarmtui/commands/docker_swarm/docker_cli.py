@@ -1,7 +1,5 @@
 """Passes a change to the docker command, which has the user's registry logins."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Sequence

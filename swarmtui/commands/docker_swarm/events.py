@@ -1,7 +1,5 @@
 """`events` on a Docker swarm. New events are found by polling. Past events come from Docker and omit tasks."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

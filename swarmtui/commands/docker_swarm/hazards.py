@@ -4,8 +4,6 @@ With `--accept-risk` they become warnings. `--yes` does not imply that, because 
 no command line to repeat, so its question lists them instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.commands.docker_swarm.confirmation import needs_confirmation

@@ -1,7 +1,5 @@
 """`service inspect` and `node inspect` on a Docker swarm: Docker's own JSON, with environment values hidden."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import attrs

@@ -1,7 +1,5 @@
 """`logs` and `service logs` on a Docker swarm. Docker sends one stream per service, in no particular order."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict, deque
 from collections.abc import Collection, Sequence

@@ -1,7 +1,5 @@
 """Says which tasks a change moves off their nodes. No I/O."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 

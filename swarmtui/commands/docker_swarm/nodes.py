@@ -1,7 +1,5 @@
 """`drain`, `activate` and `node promote | demote | update` on a Docker swarm."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Adds label options to a change of a service or node, and writes the change to a Docker swarm."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note

@@ -1,7 +1,5 @@
 """Warns that a change to a service on a Docker swarm resumes its paused update."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Presents a Docker swarm as the records and status that the listing, health and waiting code reads."""
 
-from __future__ import annotations
-
 import math
 
 import trio

@@ -1,7 +1,5 @@
 """Refuses the commands that are not available with `--docker`, each with a way to do the job."""
 
-from __future__ import annotations
-
 from swarmtui.commands.docker_swarm.docker_advice import advised_command, find_answering_context
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.objects.secret_references import KINDS

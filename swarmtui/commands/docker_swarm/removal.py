@@ -1,7 +1,5 @@
 """`service rm` and `stack rm` on a Docker swarm."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from functools import partial
 from http import HTTPStatus

@@ -3,8 +3,6 @@
 All targets are checked before the confirmation prompt, so a command with one wrong name changes nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

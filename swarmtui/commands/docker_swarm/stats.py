@@ -1,7 +1,5 @@
 """`stats` on a Docker swarm. A task that cannot be measured is listed without figures, and a note says why."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

@@ -1,7 +1,5 @@
 """`status` on a Docker swarm. The term, the log positions and the PIDs are null in JSON and left out of the text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """`secret ls` and `config ls` on a Docker swarm."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.query.listing_options import FILTER
 from swarmtui.commands.query.value_listing import select_values, value_listing

@@ -1,7 +1,5 @@
 """Waits for a change that Docker has accepted, through elections and broken connections."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Runs `down`: gathers the facts, asks `plan` for the steps, and carries them out."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Deletes a cluster's data. `plan.why_kept` decides which volumes are kept."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager, nullcontext
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Gathers the facts that the plan of `down` depends on. Nothing is changed."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ With --volumes, it deletes those of their volumes that a whole `down --volumes` 
 uses, whether that runs or not. The files name these volumes, so an interrupted command can be repeated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import nullcontext
 from functools import partial

@@ -1,7 +1,5 @@
 """The steps of `down` that read the project or talk to the running cluster."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -6,8 +6,6 @@ deletes. For a `cluster.toml` or a Procfile, every volume that the cluster creat
 protected it. With a second file, the cluster stays, and only the volumes of that file alone are deleted.
 """
 
-from __future__ import annotations
-
 import enum
 import shlex
 from collections.abc import Mapping, Sequence

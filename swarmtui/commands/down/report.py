@@ -1,7 +1,5 @@
 """Tells the user what `down --volumes` is about to delete, and afterwards what it kept."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Reads what the files and profiles of a `down --volumes` or an `rm` say about the volumes and services."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from contextlib import suppress

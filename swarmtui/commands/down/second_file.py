@@ -3,8 +3,6 @@
 The services of both files share one cluster. Only what belongs to the named file alone may be deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 import attrs

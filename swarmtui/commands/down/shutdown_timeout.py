@@ -3,8 +3,6 @@
 The managers may have stopped already. So the tasks are found by their status files, and killed through their nodes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 from functools import partial

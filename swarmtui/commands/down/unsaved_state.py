@@ -1,7 +1,5 @@
 """Finds cluster data that `up` could not recreate from the project's files, so that `down --volumes` can ask first."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Finds a cluster's volumes: directories in `.swarmtui/volumes/`, and volumes in the engines that it has used."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections.abc import AsyncIterator, Collection

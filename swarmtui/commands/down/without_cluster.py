@@ -1,7 +1,5 @@
 """What `down --rmi` and `down --volumes` do in a project that has no cluster."""
 
-from __future__ import annotations
-
 from swarmtui.commands.down.option_steps import remove_own_images
 from swarmtui.commands.down.plan import DownOptions, Volume
 from swarmtui.commands.down.report import kept_data_error

@@ -5,8 +5,6 @@ the working directory's project instead of the shop. The options are added here 
 because many messages come from nodes, which do not know how the user selected the cluster.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Defines a command, its parameters and the context it runs in."""
 
-from __future__ import annotations
-
 import enum
 import os
 import time

@@ -1,7 +1,5 @@
 """Runs several calls concurrently and collects their results."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Formats values as Docker does: `3 minutes ago`, `*:8080->80/tcp`, 12-character IDs."""
 
-from __future__ import annotations
-
 import itertools
 from functools import lru_cache
 

@@ -5,8 +5,6 @@ example of `PredictedEffect.text`: `n1 is the leader; reachable voters 3 of 5 ->
 node comes back`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The errors that commands raise, each with its exit code."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.util.errors import ExpectedError

@@ -1,7 +1,5 @@
 """Actions that the CLI runs after a command returns, because each needs its own event loop."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Runs a command on each of several targets and reports the failures at the end."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 
 from swarmtui.commands.framework.command import Context

@@ -3,8 +3,6 @@
 It is a protocol to avoid an import cycle: the implementation, `machine.machine.ThisMachine`, imports this package.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from pathlib import Path

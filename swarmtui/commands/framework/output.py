@@ -3,8 +3,6 @@
 Fields have Docker's names (`ID`, `CurrentState`), because users see them as JSON keys and in templates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, Protocol
 

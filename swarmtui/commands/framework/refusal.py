@@ -1,7 +1,5 @@
 """What a plan returns instead of steps when its command must not run."""
 
-from __future__ import annotations
-
 import enum
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """Records a client's requests and their outcomes, for a lesson to display."""
 
-from __future__ import annotations
-
 import enum
 from collections import deque
 from collections.abc import Iterator, Sequence

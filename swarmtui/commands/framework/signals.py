@@ -1,7 +1,5 @@
 """Handles signals for the commands that run or relay a program. A signal that the caller ignores stays ignored."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager

@@ -1,7 +1,5 @@
 """A command as the user has typed it, for advice that repeats it with further options."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec import Struct

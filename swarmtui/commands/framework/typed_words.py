@@ -5,8 +5,6 @@ refuses to run the line until that variable is set. A plain placeholder would be
 `-e DRY_RUN` alone the program would run without its variable.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Sequence

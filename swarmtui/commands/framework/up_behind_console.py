@@ -1,7 +1,5 @@
 """Finishes `up` in the background while the console shows the nodes starting. With `--watch`, it then watches."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 import attrs

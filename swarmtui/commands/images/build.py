@@ -4,8 +4,6 @@ The image ID is stored in each service's labels, so any rebuild, even outside sw
 `up`.
 """
 
-from __future__ import annotations
-
 import os
 import posixpath
 from collections.abc import Mapping, Sequence

@@ -5,8 +5,6 @@ builders read only the context's own ignore file, so they get the context as a f
 must be a directory, and only its own ignore file applies to it, so the builder gets a filtered copy.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import stat

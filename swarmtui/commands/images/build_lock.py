@@ -5,8 +5,6 @@ its own, because a build's result is found by its name. The containerd image sto
 takes its last name, so `up` keeps the lock until it has given its images the tags of their pins.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import AsyncIterator, Iterable
 from contextlib import ExitStack, asynccontextmanager

@@ -3,8 +3,6 @@
 Unlike Git's patterns, they are anchored at the root, and `!` can re-include a file of an ignored directory.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Iterable

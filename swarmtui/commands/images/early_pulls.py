@@ -7,8 +7,6 @@ An image that replaces another platform's is pulled before the update too. The u
 that is deleting that image also deletes the name that a simultaneous pull gives it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Reports the anonymous volumes that hide files of a newly built image, as one at `/app/node_modules` does."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.datadir.markers.filled_volumes import is_unused_since_down

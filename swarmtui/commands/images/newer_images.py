@@ -1,7 +1,5 @@
 """Finds the services that are pinned to an image that their tag no longer refers to (`objects.image_pins`)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Checks, tags and releases the images that a cluster's services are pinned to (`objects.image_pins`)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from contextlib import aclosing, suppress
 from typing import TYPE_CHECKING

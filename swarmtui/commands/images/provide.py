@@ -1,7 +1,5 @@
 """Pulls and builds a project's images as the options of `up` and `run` ask."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from pathlib import Path
 

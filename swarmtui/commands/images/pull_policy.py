@@ -1,7 +1,5 @@
 """Decides which images to pull again because of a service's `pull_policy`. The nodes pull missing images themselves."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """Pulls, pushes and removes a project's images with the docker command, which has the user's logins."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterable, Mapping
 from pathlib import Path

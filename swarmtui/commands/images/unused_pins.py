@@ -1,7 +1,5 @@
 """After `build`, gives the new images to the services that have had no container yet (`objects.image_pins`)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Asks the engine whether it has an image for a platform. The docker command describes only one variant of an image."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import aclosing
 

@@ -1,7 +1,5 @@
 """Relays input and output between this terminal and a task. `agent.launcher.attach` describes the protocol."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

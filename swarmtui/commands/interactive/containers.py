@@ -3,8 +3,6 @@
 This module is slow to import, so callers import it only when they encounter a container.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable

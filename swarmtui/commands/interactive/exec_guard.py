@@ -6,8 +6,6 @@ one word: `leave` lets the marked processes run, and `stop` ends them. If the sh
 was killed, and the shell kills them.
 """
 
-from __future__ import annotations
-
 import contextlib
 import secrets
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """Restores the terminal's foreground process group and modes, which a killed program leaves changed."""
 
-from __future__ import annotations
-
 import os
 import signal
 import termios

@@ -1,7 +1,5 @@
 """This process's standard input and terminal, as `attach` and `run` connect them to another program."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -4,8 +4,6 @@ The process gets the tasks' variables and working directory, a temporary private
 one, if free). If a cluster exists, it can use `kv` as tasks do. It is not marked as a task, so no node kills it.
 """
 
-from __future__ import annotations
-
 import shutil
 import tempfile
 import time

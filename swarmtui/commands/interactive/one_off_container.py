@@ -5,8 +5,6 @@ runs the service's own command, it can stand in for a stopped service: it binds 
 then also takes the service's network name. It is removed when `run` exits, even if `run` gets SIGKILL.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import subprocess

@@ -1,7 +1,5 @@
 """Undoes the modes that a program has switched on by escape sequences, such as mouse reports. This does no I/O."""
 
-from __future__ import annotations
-
 import re
 
 CURSOR_KEYS = 1

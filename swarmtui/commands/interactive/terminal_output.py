@@ -1,7 +1,5 @@
 """Writes to this process's terminal. The console's first frame imports this, so it must not import trio."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import select

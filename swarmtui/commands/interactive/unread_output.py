@@ -1,7 +1,5 @@
 """Holds a container's output for `attach`, with the same limits as a launcher has for a process's output."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import AsyncIterable, AsyncIterator
 from typing import Any

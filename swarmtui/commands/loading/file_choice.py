@@ -4,8 +4,6 @@ A cluster keeps the files of its first `up`. A command without -f appears to rea
 those are others. Naming exactly the default files with -f switches the cluster to them.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Sequence

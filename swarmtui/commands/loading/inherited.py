@@ -1,7 +1,5 @@
 """The variables that a project's processes get from the shell and `.env` when they start."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

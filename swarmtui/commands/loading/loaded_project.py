@@ -1,7 +1,5 @@
 """Describes what `up` acts on: the `Source` of its settings and services, and the `Origin` of its cluster's data."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING

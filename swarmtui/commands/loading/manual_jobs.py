@@ -1,7 +1,5 @@
 """Says how to run a manual job, to a user who has named it where a service is needed."""
 
-from __future__ import annotations
-
 from swarmtui.project.cluster_file import ClusterFile
 
 

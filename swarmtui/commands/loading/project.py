@@ -4,8 +4,6 @@
 directory, and --restore creates one there with the backup's nodes and settings.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """`config`: validate and print the project as `up` would read it."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from pathlib import Path

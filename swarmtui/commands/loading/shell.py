@@ -1,7 +1,5 @@
 """Passes the shell of an `up` on to the cluster's processes (`markers.saved_shell`), unless `.env` overrides it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Only `swarmtui.start` can adapt a project's files, because only it knows the test's variables and the replaced ports.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.commands.framework.errors import CommandFailed

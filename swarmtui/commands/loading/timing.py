@@ -1,7 +1,5 @@
 """`up --timing`: override the file's timings with a profile. The cluster remembers the profile for later runs."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.commands.framework.errors import CommandFailed

@@ -1,7 +1,5 @@
 """Decides which tasks `logs --latest` leaves out. Does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.commands.framework.effects import TargetView

@@ -1,7 +1,5 @@
 """Reads the options of `logs` and prints lines with their prefixes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import UTC, datetime
 

@@ -4,8 +4,6 @@
 briefly, so that earlier lines from slower nodes can overtake it.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import math

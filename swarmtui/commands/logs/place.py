@@ -3,8 +3,6 @@
 A timestamp is not enough, because lines with the same timestamp may arrive in several responses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

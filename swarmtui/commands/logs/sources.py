@@ -1,7 +1,5 @@
 """Resolves the arguments of `logs` to tasks and their line prefixes."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import attrs

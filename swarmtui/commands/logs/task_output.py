@@ -4,8 +4,6 @@ Output is stored on the node that ran the task. The lines of all tasks are fetch
 new lines follow in approximate order, and replacement tasks are picked up as they appear.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Collection, Sequence

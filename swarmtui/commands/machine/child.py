@@ -8,8 +8,6 @@ In a terminal the program stays in our process group, so that it can prompt ther
 elsewhere it gets its own group. Signals sent to this process are forwarded to it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

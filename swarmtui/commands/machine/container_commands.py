@@ -1,7 +1,5 @@
 """Implements `run`, `attach` and `stats` for containers. Imported on demand, because it loads an HTTP client."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import trio

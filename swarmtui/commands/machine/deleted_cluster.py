@@ -1,7 +1,5 @@
 """Deals with a cluster whose `.swarmtui/` was deleted, as by `git clean`. Its host notices that and shuts down."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import aclosing, suppress
 from pathlib import Path

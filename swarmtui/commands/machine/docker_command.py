@@ -1,7 +1,5 @@
 """Runs the docker command (or podman, if docker is missing) against the engine that runs the tasks."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -5,8 +5,6 @@ The helper prints a variable, so these logins are written to no file. The copy h
 process of its own deletes it if a signal ends this one.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Runs a docker command whose output is for the user, such as a build."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Mapping
 from typing import Any

@@ -12,8 +12,6 @@ Other systems cannot change a process's command line, by which other commands fi
 This module imports very little, because the host must start before the command's slow imports.
 """
 
-from __future__ import annotations
-
 import socket
 import subprocess
 from collections.abc import Iterator

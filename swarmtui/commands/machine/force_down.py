@@ -1,7 +1,5 @@
 """Stops a cluster whose host process is still starting, suspended (SIGSTOP), unresponsive or dead."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import signal

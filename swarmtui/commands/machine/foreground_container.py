@@ -3,8 +3,6 @@
 `docker start --attach` cannot do this for us: after a signal it exits with 0, and drops the rest of the output.
 """
 
-from __future__ import annotations
-
 import contextlib
 import signal
 from collections.abc import AsyncIterator

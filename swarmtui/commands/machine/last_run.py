@@ -5,8 +5,6 @@ read before the shutdown, so each task's final status comes from the task's own 
 `down` and the next start delete the file.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The methods that act on processes, or create a cluster, import what they need wh
 talk to a running cluster and must start quickly.
 """
 
-from __future__ import annotations
-
 import errno
 import shlex
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Shuts down a running cluster and waits for its host process to exit."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import aclosing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Starts a cluster's host process, which runs the nodes, unless it is running. Concurrent calls are safe."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -1,7 +1,5 @@
 """Finds and removes the stopped containers of a Compose project. Other containers are removed as soon as they exit."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from pathlib import Path

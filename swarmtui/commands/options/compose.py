@@ -1,7 +1,5 @@
 """Parameters shared by several Compose-style commands."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Completes, flag, option, positional
 from swarmtui.objects.notations import parse_count
 from swarmtui.objects.quantities import parse_duration_s

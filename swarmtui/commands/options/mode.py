@@ -1,7 +1,5 @@
 """The options for a service's mode, job concurrency and schedule."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.commands.framework.command import Arguments, Parameter, option

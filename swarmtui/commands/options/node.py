@@ -1,7 +1,5 @@
 """The options that change a node, for both local clusters and Docker swarms."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import flag, option

@@ -1,7 +1,5 @@
 """The options that `run` and `exec` share, and those with which `run` overrides a service's settings."""
 
-from __future__ import annotations
-
 import os
 import pwd
 import shlex

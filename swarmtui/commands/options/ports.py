@@ -1,7 +1,5 @@
 """Defines the options that publish a service's ports, and applies them to a spec."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

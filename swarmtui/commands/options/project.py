@@ -1,7 +1,5 @@
 """The options that select a project: its files, profiles and variables."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Completes, flag, option
 from swarmtui.objects.notations import check_name
 

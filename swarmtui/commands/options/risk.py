@@ -1,7 +1,5 @@
 """The option with which an operator overrules a refusal that protects a Docker swarm."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from swarmtui.commands.framework.command import flag

@@ -1,7 +1,5 @@
 """The parameters that set a service's number of replicas."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Completes, option, positional
 from swarmtui.objects.notations import parse_replicas
 

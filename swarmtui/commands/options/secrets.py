@@ -1,7 +1,5 @@
 """Docker's `--secret` and `--config` for `service create`, and their `-add` and `-rm` forms for `service update`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import attrs

@@ -3,8 +3,6 @@
 `create` builds a new spec from its options. `update` changes only the fields whose options were given.
 """
 
-from __future__ import annotations
-
 import enum
 import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence

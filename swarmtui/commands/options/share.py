@@ -1,7 +1,5 @@
 """The options for sharing the console with viewers in a browser."""
 
-from __future__ import annotations
-
 import re
 
 import attrs

@@ -3,8 +3,6 @@
 To add an option, declare it in `verbs.up` and add a field with the same name here.
 """
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Docker's rolling update and rollback options for `service create` and `service update`."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.commands.framework.command import Arguments, Parameter, option

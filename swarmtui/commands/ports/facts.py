@@ -1,7 +1,5 @@
 """Finds what `up` must know of the project's ports before it starts anything: a reason to refuse, or warnings."""
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from swarmtui.commands.framework.command import Context

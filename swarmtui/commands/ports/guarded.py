@@ -1,7 +1,5 @@
 """Tells whether a port's holder keeps this project's tasks out by itself, so that nothing needs to be refused."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Context
 from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.inspection.port_holder import PortHolder

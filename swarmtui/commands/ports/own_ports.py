@@ -4,8 +4,6 @@ The user asks for another server by scaling its service to 0. That lasts until t
 A service of an inactive profile has no port either, unless it runs or the project's ports have moved.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from swarmtui.commands.framework.command import Context

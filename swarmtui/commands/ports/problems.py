@@ -3,8 +3,6 @@
 Each is one cause and one remedy, which ends with a command or a line to paste.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Chooses a free port where the file gives a range, and lets the container engine bind privileged ports."""
 
-from __future__ import annotations
-
 import errno
 import itertools
 import random

@@ -3,8 +3,6 @@
 Nothing is changed. The user asks for that server with `--no-deps`, or by scaling its service to 0 (`own_ports`).
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Collection, Mapping
 from contextlib import aclosing
 

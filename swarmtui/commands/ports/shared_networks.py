@@ -5,8 +5,6 @@ containers of all of them, so that connections to `db` are spread over their dat
 service on the network depends on `db`. Otherwise it gets a warning, as with two `web` behind a proxy.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable, Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """Refuses a process that names a service at which it would not arrive (`objects.service_calls`), with what to add."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """Warns of the services that did not end on their stop signal, and were killed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

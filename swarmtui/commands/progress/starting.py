@@ -1,7 +1,5 @@
 """The progress of `up`: one line for the cluster, and one for each service."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 
 from msgspec.structs import replace

@@ -3,8 +3,6 @@
 The managers stop along with the tasks, so they are queried only once. After that, each task's status file is polled.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Scripts are never prompted. The prompt appears only if input and output are a te
 terminal's foreground process group, as it does when started from an interactive shell.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 

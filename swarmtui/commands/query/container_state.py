@@ -1,7 +1,5 @@
 """Maps a task to the container states of `docker compose ps`."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Collection, Iterable
 

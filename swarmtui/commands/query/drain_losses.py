@@ -1,7 +1,5 @@
 """Warns about the tasks that a drain stops without replacing them."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from swarmtui.commands.framework.command import Context

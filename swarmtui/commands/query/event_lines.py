@@ -1,7 +1,5 @@
 """Filters and formats events."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from swarmtui.commands.framework.command import Arguments, option

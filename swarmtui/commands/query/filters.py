@@ -1,7 +1,5 @@
 """Docker's `--filter key=value`: values of one key are alternatives, but all labels and different keys must match."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeVar
 

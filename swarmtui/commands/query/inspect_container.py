@@ -3,8 +3,6 @@
 Fields that Docker's ContainerSpec also has use its names. Our extra `EngineOptions` uses those of `docker inspect`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from swarmtui.objects.engine_options import SWARM_NAMES, with_options

@@ -5,8 +5,6 @@ stored in the object, such as a node's ManagerStatus. A secret's data never appe
 have, take the shape of a config.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable
 from datetime import UTC, datetime

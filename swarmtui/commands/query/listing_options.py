@@ -1,7 +1,5 @@
 """Options and helpers shared by the `ls`, `ps` and `inspect` commands."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import TypeVar
 

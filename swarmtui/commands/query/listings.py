@@ -4,8 +4,6 @@ The texts follow docker/cli 28, cli/command/{node,service,task}/formatter.go. Wh
 for an indented name or a starred ID, the table's text is in the row's `cells`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 

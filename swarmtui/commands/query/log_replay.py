@@ -4,8 +4,6 @@ A manager starts in two phases. It first reads its log from disk, with its port 
 applying the entries. Restarting a slow manager does not help, because both phases begin again.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Describes published ports that are not listening yet or that another program shares."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from swarmtui.commands.framework.command import Context

@@ -1,7 +1,5 @@
 """Formats objects as text for `inspect --pretty`, with Docker's field names."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """Gathers a command's facts for the list of problems (`health.problems`), and presents that list."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any

@@ -11,8 +11,6 @@
     running but not responding             restart them
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Finds the running task that `exec` or `attach` targets."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.commands.framework.command import Arguments, Completes, Context, positional

@@ -1,7 +1,5 @@
 """Tells the user where the services are, at the end of `up` and in `status`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 

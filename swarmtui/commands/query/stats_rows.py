@@ -1,7 +1,5 @@
 """The table of `stats`: its columns, its tasks and their rows, for a local cluster and for a Docker swarm."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Builds what `status` prints from one poll of a local cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 

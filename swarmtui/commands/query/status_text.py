@@ -1,7 +1,5 @@
 """Formats the output of `status` as text and JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from itertools import compress
 from typing import TYPE_CHECKING, Any

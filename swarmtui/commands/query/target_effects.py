@@ -1,7 +1,5 @@
 """Predicts the effect of a command from its targets: `kill web.2`, `service rm web`, `node demote n2`."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import attrs

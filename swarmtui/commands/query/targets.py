@@ -1,7 +1,5 @@
 """Resolves a command's arguments to nodes, services and tasks. `client.targets` has the rules."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """Parses `--since` and `--until` in Docker's time formats."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from datetime import datetime

@@ -1,7 +1,5 @@
 """The table of `secret ls` and `config ls`, for a local cluster and a Docker swarm. It never has a value. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from swarmtui.commands.framework.docker_text import time_ago

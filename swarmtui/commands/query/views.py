@@ -1,7 +1,5 @@
 """Reads the latest cluster state for a command, with a warning if it may be stale."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

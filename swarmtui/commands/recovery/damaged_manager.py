@@ -3,8 +3,6 @@
 The cluster is left stopped. Its services may be outdated, and must not run before `up` has applied the project.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

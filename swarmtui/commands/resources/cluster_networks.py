@@ -4,8 +4,6 @@ The cluster has no network objects: a spec includes the definitions of its netwo
 container engine. So `network create` only saves a definition in the key-value store, for services to refer to.
 """
 
-from __future__ import annotations
-
 import hashlib
 import ipaddress
 from collections.abc import Iterable, Iterator, Mapping

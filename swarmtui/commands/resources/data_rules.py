@@ -1,7 +1,5 @@
 """Records what a project's files say about its data, for the commands and nodes that do not read these files."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Compares the services' declared volumes with the container engine's volumes."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Awaitable, Callable, Iterable
 from functools import partial

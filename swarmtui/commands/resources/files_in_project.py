@@ -1,7 +1,5 @@
 """Warns if keys or secrets had to go into the project, because the state directory is out of reach."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.datadir.host_info import read_info

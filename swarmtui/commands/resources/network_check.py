@@ -1,7 +1,5 @@
 """Checks the networks that a file declares before `up` or `stack deploy` changes anything."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterable, Mapping
 from operator import methodcaller

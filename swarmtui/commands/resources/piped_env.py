@@ -1,7 +1,5 @@
 """Passes the content of a `.env` that is a named pipe on to the cluster's processes (`markers.piped_env`)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -4,8 +4,6 @@ New values are stored first, then the file's services are written with them, and
 are updated. A service whose spec and secret both changed therefore gets one rolling update, not two.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress

@@ -3,8 +3,6 @@
 Each `up` stores the former again. So they cannot be changed by hand, and a backup need not hold them.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Checks the volumes that a file declares before `up` or `stack deploy` changes anything."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Follows the connections of the program of `run`. All of its processes descend from this one."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from contextlib import suppress

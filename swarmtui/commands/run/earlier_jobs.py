@@ -1,7 +1,5 @@
 """The jobs that `run` executes before a job that depends on them. As in Compose, they run again every time."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Awaitable, Callable, Iterator

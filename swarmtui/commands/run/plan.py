@@ -3,8 +3,6 @@
 It refuses for the same reasons as `up`, judged for the service and its dependencies before any of them starts.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.commands.framework.refusal import CommandRefusal

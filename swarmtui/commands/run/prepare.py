@@ -1,7 +1,5 @@
 """Gathers the facts for `run`, asks `plan` for the steps, and carries them out."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 

@@ -1,7 +1,5 @@
 """Refuses a `run` whose program or dependencies would reach another server than the project's own."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import attrs

@@ -4,8 +4,6 @@ That program is no task, and its cluster may not be running. So the command itse
 does for tasks. Another cluster that forwards such a port refuses the program.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, closing

@@ -5,8 +5,6 @@ file in the current directory may have any owner, as in a container with a mount
 world-writable. A file named with -f is always trusted.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Finds the deleted cluster whose volumes a project takes back, after `git clean` or a `down -v` that kept some."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.commands.framework.command import Context

@@ -11,8 +11,6 @@ A command "states" a name with -p, COMPOSE_PROJECT_NAME or a file's `name`. Ther
 - --cluster selects a cluster whatever the files and variables say.
 """
 
-from __future__ import annotations
-
 import enum
 import os
 import shlex

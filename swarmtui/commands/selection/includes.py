@@ -1,7 +1,5 @@
 """Determines whether a project includes or extends a file, which makes that file's directory part of the project."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ Compose never resolves links. It takes the working directory from $PWD, and remo
 link's name is the project's name, and the link's parent is the project's parent.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

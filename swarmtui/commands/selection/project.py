@@ -12,8 +12,6 @@ A COMPOSE_FILE that is set for this command replaces a cluster's files as -f doe
 Nothing is written, and no project is validated.
 """
 
-from __future__ import annotations
-
 import enum
 import os
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Puts together a project's files, name, profiles and variables. Every command that reads a project starts here."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The scopes matter in a "nested project". That is a subdirectory with its own pro
 `include` or `extends` from the project above it.
 """
 
-from __future__ import annotations
-
 import enum
 
 from swarmtui.commands.framework.command import Arguments, Command

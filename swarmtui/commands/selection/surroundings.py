@@ -1,7 +1,5 @@
 """Finds the projects in the current directory and its parents, and the project files of a cluster."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

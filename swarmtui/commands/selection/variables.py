@@ -4,8 +4,6 @@
 The `.env` of the working directory is read before the project's, and overrides it.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path

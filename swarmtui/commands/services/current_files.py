@@ -3,8 +3,6 @@
 Compose mounts these files, so a restarted container sees their current content. swarmtui stores copies instead.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.client.secrets import reference_binder

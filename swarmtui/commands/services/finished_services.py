@@ -1,7 +1,5 @@
 """Finds the finished services that a `start` or `restart` of all services must not run again."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed

@@ -1,7 +1,5 @@
 """Removes services, each before those that it depends on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.commands.framework.command import Context

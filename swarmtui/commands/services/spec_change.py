@@ -1,7 +1,5 @@
 """Changes one service's spec without overwriting concurrent changes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from swarmtui.client.changes import change_spec as write_change

@@ -1,7 +1,5 @@
 """What `start` does about tasks that run but are unhealthy. They may have been repaired since their last check."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from swarmtui.commands.framework.command import Context

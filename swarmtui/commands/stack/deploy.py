@@ -1,7 +1,5 @@
 """`stack deploy`: checks a file, applies it to this cluster and waits for its services."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.commands.apply.carry_out import apply_project

@@ -1,7 +1,5 @@
 """`stack config`: prints a project as one file for `docker stack deploy`."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Document, Note

@@ -1,7 +1,5 @@
 """Selects the files of `stack deploy` and `stack config`, and reads them for a local cluster."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

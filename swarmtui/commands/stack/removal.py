@@ -1,7 +1,5 @@
 """`stack rm`: remove a stack's services, then the resources they used."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """Converts the files of `stack deploy` and `stack config` for Docker Swarm."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping
 from contextlib import suppress

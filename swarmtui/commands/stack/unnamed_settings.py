@@ -7,8 +7,6 @@ Whether a deploy depends on a `.env` or on a variable is found out by translatin
 `.env` for another tool, or a variable of an inactive profile, is no reason to refuse.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

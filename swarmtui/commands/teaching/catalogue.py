@@ -1,7 +1,5 @@
 """Finds a lesson by number, name or file path."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

@@ -1,7 +1,5 @@
 """Creates a temporary cluster for a lesson and deletes it afterwards."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager

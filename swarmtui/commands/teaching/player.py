@@ -1,7 +1,5 @@
 """Runs a lesson's steps on its cluster, both in the console and for `--check`."""
 
-from __future__ import annotations
-
 import itertools
 import shlex
 from collections.abc import Awaitable, Callable, Sequence

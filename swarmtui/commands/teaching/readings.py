@@ -1,7 +1,5 @@
 """Reads a lesson's variables from its cluster. This needs no quorum."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ An exercise without trials is solved as soon as its goals hold. One with trials 
 A failed test costs nothing: its nodes are started again, and the turn goes on. Only a broken rule ends the turn.
 """
 
-from __future__ import annotations
-
 import math
 import shlex
 from collections.abc import Sequence

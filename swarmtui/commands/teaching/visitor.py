@@ -1,7 +1,5 @@
 """Requests a service's page throughout a lesson. It is no task, so the student can neither stop nor move it."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import trio

@@ -4,8 +4,6 @@ An entry in `allow_volumes` often means "no task opens this". It ends the refusa
 settings say otherwise.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path, PurePosixPath

@@ -3,8 +3,6 @@
 Processes can write to the project's directory and their working directories, and containers to their bind mounts.
 """
 
-from __future__ import annotations
-
 import os
 from collections import deque
 from collections.abc import Collection, Iterator

@@ -7,8 +7,6 @@ Tasks use paths inside the directory. If they could not use a path below the roo
 and the root has a link to it.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import re

@@ -3,8 +3,6 @@
 External networks and images stay shared. So do bind mounts, as far as `engine.one_writer` allows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from pathlib import Path
 

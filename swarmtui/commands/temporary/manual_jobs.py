@@ -1,7 +1,5 @@
 """Stores a project's manual jobs in a temporary cluster, because in a test `run` uses only the cluster's specs."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection
 

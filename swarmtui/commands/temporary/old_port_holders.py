@@ -4,8 +4,6 @@ A service whose port is in its source code, or is a library's default, still con
 cluster refuses it (`host.network.guard`). Any other listener would serve it.
 """
 
-from __future__ import annotations
-
 import errno
 from pathlib import Path
 

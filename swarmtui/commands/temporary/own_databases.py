@@ -1,7 +1,5 @@
 """Works out the Compose file that gives a test its own databases, for the refusal of a strict start."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from pathlib import Path

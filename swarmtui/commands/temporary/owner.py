@@ -1,7 +1,5 @@
 """The process that owns the cluster of one `swarmtui.start`. `client.start_protocol` defines its messages."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

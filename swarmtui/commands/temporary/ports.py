@@ -4,8 +4,6 @@ Addresses in the project that refer to an old port are updated too, or a service
 development cluster. A port that a program itself listens on cannot be replaced.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import attrs

@@ -1,7 +1,5 @@
 """Starts a project on a temporary cluster, with the steps of `up -d`."""
 
-from __future__ import annotations
-
 import errno
 import time
 from collections.abc import Callable, Mapping, Sequence

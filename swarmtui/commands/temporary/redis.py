@@ -4,8 +4,6 @@ Redis resolves the paths in its options and its configuration file from `--dir`.
 and so is one whose data `allow_volumes` names. The files of those servers stay on the list of `sharing`.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 The list is made before any task starts. It is a refusal, or one warning if the start is not strict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from pathlib import Path
 

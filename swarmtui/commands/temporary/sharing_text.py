@@ -1,7 +1,5 @@
 """Describes what a test would share with other programs (`sharing`): as a refusal, or else as a warning."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Runs `up`: gathers the facts, asks `plan` for the steps, and carries them out."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack
 from functools import partial

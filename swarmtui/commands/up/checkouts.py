@@ -4,8 +4,6 @@ Several checkouts can have one name, and Compose's volumes do not say which of t
 cluster at most, and not to a checkout that is evidently a second one.
 """
 
-from __future__ import annotations
-
 import attrs
 
 # A checkout that is this much younger than a volume was made while the project already had its data.

@@ -1,7 +1,5 @@
 """Carries out the steps of `up` and `run` that come before the host starts (`plan.Prepare`)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 

@@ -3,8 +3,6 @@
 Two commands may find the same port free at once, so a port is kept only once this cluster's host has bound it.
 """
 
-from __future__ import annotations
-
 import hashlib
 
 import attrs

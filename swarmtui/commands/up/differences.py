@@ -1,7 +1,5 @@
 """Describes the differences between a file and its cluster that `up` does not apply: fixed settings and nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

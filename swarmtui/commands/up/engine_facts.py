@@ -1,7 +1,5 @@
 """Asks the container engine what `up` and `run` must know about a project's volumes. Nothing is changed."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from datetime import datetime

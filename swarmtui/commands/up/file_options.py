@@ -1,7 +1,5 @@
 """Applies the options of `up` that change the project's file, and checks those that name its services."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.commands.framework.command import Context

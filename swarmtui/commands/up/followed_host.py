@@ -1,7 +1,5 @@
 """Tells `up --foreground` what has become of the host that it began with."""
 
-from __future__ import annotations
-
 import enum
 from pathlib import Path
 

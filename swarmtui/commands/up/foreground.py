@@ -1,7 +1,5 @@
 """`up --foreground`: show all output, and stop the cluster on Ctrl-C, hangup or the exit of `--exit-code-from`."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import AsyncIterator, Awaitable, Callable
 from functools import partial

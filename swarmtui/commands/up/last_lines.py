@@ -1,7 +1,5 @@
 """Chooses the services and tasks whose last output a failed `up` shows."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 
 from swarmtui.commands.framework.command import Context

@@ -6,8 +6,6 @@ The host is the cluster's background process, which runs its nodes. Every step c
 at once: creation is atomic, the host holds a lock, and a service that the other command has created is reused.
 """
 
-from __future__ import annotations
-
 import enum
 
 import attrs

@@ -1,7 +1,5 @@
 """Prints the end of `up`: the problems, a line that sums them up, and the services' addresses."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from msgspec.structs import replace

@@ -4,8 +4,6 @@ It gets that cluster's ID, so the named volumes are its own already. An anonymou
 which will be new, and so has to be handed to its slot.
 """
 
-from __future__ import annotations
-
 from contextlib import aclosing, suppress
 
 import attrs

@@ -1,7 +1,5 @@
 """Warns when a volume, network or container cannot get its Compose-style name, which scripts may rely on."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """The end of `up --wait`: the verdict of `status --wait` on the selected services."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context

@@ -1,7 +1,5 @@
 """Compose's names for `service scale` and `resume`."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Command

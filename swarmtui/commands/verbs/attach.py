@@ -1,7 +1,5 @@
 """`attach`: connects this terminal to a running task."""
 
-from __future__ import annotations
-
 import contextlib
 
 from swarmtui.client.errors import ClientError

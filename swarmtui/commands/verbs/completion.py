@@ -1,7 +1,5 @@
 """`completion`: prints a shell completion script, which calls `swarmtui __complete` (`interpreter.completion`)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, positional

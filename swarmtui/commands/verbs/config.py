@@ -1,7 +1,5 @@
 """`config`: validate the project and print it. `config create` and its siblings are in `secret`."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
 from swarmtui.commands.options.project import FILE_OPTIONS
 

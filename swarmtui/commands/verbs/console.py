@@ -1,7 +1,5 @@
 """`console`: open the console of a running cluster."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.follow_ups import OpenConsole, OpenDockerConsole

@@ -4,8 +4,6 @@ A task is either a container or a plain process on this machine. A container's f
 process has no file system of its own, so its paths are relative to its working directory, and `cp` copies them.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

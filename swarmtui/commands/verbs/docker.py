@@ -1,7 +1,5 @@
 """`docker ARGS…` and `docker --serve`: use the docker command or a Docker SDK with this cluster."""
 
-from __future__ import annotations
-
 import signal
 
 import trio

@@ -1,7 +1,5 @@
 """`down`: stop a cluster and optionally delete its data. What it does is in `commands.down.plan`."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import YES, Arguments, Command, Context, Needs, Risk, flag, option

@@ -1,7 +1,5 @@
 """`events`: streams the events of all nodes, one per line."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.commands.framework.command import Arguments, Command, Context, flag

@@ -1,7 +1,5 @@
 """`exec`: runs a command in the environment of a running task."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """`offer`, `ask` and `fill`: reads and writes for experiments with the replicated log."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Awaitable, Callable
 

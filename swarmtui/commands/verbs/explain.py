@@ -1,7 +1,5 @@
 """`explain`: collects facts from the nodes and shows the explanation that `swarmtui.explain` builds."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """`build`, `pull`, `push` and `images`: manage a project's images. They need no cluster."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 
 import attrs

@@ -1,7 +1,5 @@
 """`kv get | put | cas | write | delete | ls | watch`: the key-value store. Values are bytes; versions are indexes."""
 
-from __future__ import annotations
-
 import base64
 import codecs
 import re

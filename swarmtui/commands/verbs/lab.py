@@ -1,7 +1,5 @@
 """`lab`, `lab ls` and `lab check`. The lab itself is in `cli/lab`, because commands may not import the Raft core."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, flag, option, positional
 from swarmtui.commands.framework.follow_ups import ListLab, OpenLab
 from swarmtui.commands.options.share import SHARE_OPTIONS

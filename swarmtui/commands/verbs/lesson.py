@@ -1,7 +1,5 @@
 """`lesson ls | show | run | check` and `demo`. `cli/lesson` plays lessons, because that needs the command parser."""
 
-from __future__ import annotations
-
 import textwrap
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """`lock NAME -- COMMAND…`: run a command while this cluster-wide lock is held."""
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager

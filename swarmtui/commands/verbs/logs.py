@@ -1,7 +1,5 @@
 """`logs`: shows the output of tasks."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 

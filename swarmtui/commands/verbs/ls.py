@@ -1,7 +1,5 @@
 """`ls`: list the clusters on this machine."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
 from swarmtui.commands.framework.output import Column, Listing, Note, Row
 from swarmtui.datadir.cluster_records import abandoned_clusters, former_clusters

@@ -4,8 +4,6 @@ The messages are Docker's. A command waits until the change is complete, or with
 cluster then completes the change by itself, even across leader changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from swarmtui.commands.framework.command import (

@@ -1,7 +1,5 @@
 """`node ls | inspect | ps | update`, and the shortcuts `drain` and `activate`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

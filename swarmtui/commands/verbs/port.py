@@ -1,7 +1,5 @@
 """`port`: prints the address at which a service's port is published."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, option, positional
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Line

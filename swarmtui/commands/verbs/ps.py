@@ -1,7 +1,5 @@
 """`ps`: lists the tasks of the cluster, a service, a node or a slot."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional

@@ -1,7 +1,5 @@
 """`raft log | state | transfer | snapshot`: inspect Raft, transfer leadership and take snapshots."""
 
-from __future__ import annotations
-
 import shlex
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any

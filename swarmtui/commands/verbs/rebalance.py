@@ -1,7 +1,5 @@
 """`service rebalance`, and waiting for tasks to move. The leader moves them, so it is safe to interrupt the command."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Sequence
 

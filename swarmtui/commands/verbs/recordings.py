@@ -1,7 +1,5 @@
 """`record` and `replay`: save cluster activity to a file and play it back in the console."""
 
-from __future__ import annotations
-
 import re
 from operator import attrgetter
 from pathlib import Path

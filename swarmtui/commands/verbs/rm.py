@@ -1,7 +1,5 @@
 """`rm`: removes the project's stopped services, which the next `up` creates again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Only the project file is needed. If the cluster is running, manual changes to th
 overrides them, and the program can use the cluster's keys and locks. What happens first is in `commands.run.plan`.
 """
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING

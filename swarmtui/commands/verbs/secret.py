@@ -1,7 +1,5 @@
 """`secret` and `config`: Docker's `create | ls | inspect | rm`, and `update`, which Docker does not have."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """`service create | inspect | logs | update | rollback | scale | rm`: Docker's service commands."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from swarmtui.client.changes import create_service, resume_update, roll_back

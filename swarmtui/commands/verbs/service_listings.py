@@ -1,7 +1,5 @@
 """`service ls | ps`. They are separate from the module `service`, which is slow to import."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, positional

@@ -1,7 +1,5 @@
 """`stack deploy | config | ls | ps | services | rm`: Docker's stack commands."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """`stats`: shows the resource usage and restart count of each running task."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 

@@ -10,8 +10,6 @@ The command must run on the machine that holds the nodes' directories; the host 
 epoch is written, `swarmtui heal` can undo everything.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial

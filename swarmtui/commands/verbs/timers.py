@@ -1,7 +1,5 @@
 """`pace` and `timeout`: slow down the nodes' timers, or make election timers expire."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import trio

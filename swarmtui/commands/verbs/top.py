@@ -1,7 +1,5 @@
 """`top`: lists the processes of running tasks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 import psutil

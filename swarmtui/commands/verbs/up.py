@@ -1,7 +1,5 @@
 """`up`: create or start the project's cluster. What it does is in `commands.up.plan`."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.commands.framework.command import (

@@ -1,7 +1,5 @@
 """`version`: prints the version of swarmtui."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
 from swarmtui.commands.framework.output import Document
 from swarmtui.version import __version__

@@ -1,7 +1,5 @@
 """`watch`: updates services when their source files change."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions

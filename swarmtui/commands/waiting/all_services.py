@@ -1,7 +1,5 @@
 """Runs `stop`, `start` or `restart` for several services, in dependency order."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
 

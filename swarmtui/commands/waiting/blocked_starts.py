@@ -1,7 +1,5 @@
 """Decides when a command gives up on processes that wait for the port of a dependency (`objects.port_waits`)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """One look at a whole local cluster, from which a wait gets the same list of problems as `status`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Reads the tables from which a wait decides whether tasks run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial

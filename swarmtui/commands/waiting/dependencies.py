@@ -3,8 +3,6 @@
 A one-shot service is one that others wait for until it has completed, such as a migration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 
 from swarmtui.commands.framework.command import Context

@@ -7,8 +7,6 @@ A node that is down reports nothing, so its tasks may or may not run. That fails
 the start: nobody then expects it to stop its tasks.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
 

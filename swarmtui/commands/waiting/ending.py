@@ -4,8 +4,6 @@ The command has succeeded by then, and nothing here fails it. All its services s
 with the same `PortWait` and the same words, but within its own polls, because a crash in that period still fails it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

@@ -3,8 +3,6 @@
 A service with secrets is left out, because its output may have them, and that of a wait often goes to a log of CI.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress

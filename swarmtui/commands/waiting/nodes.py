@@ -1,7 +1,5 @@
 """Waits for a node that was just started."""
 
-from __future__ import annotations
-
 import trio
 
 from swarmtui.commands.framework.command import Context

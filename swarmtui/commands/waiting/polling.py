@@ -3,8 +3,6 @@
 A wait fails after a period without progress, not after a fixed time, because a large service can take long to start.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence

@@ -4,8 +4,6 @@ Docker's CLI watches a converged service for five more seconds (docker/cli, cli/
 enough here to notice a program that exits at once. A local command passes what its waits return to `end_wait`.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Waits for a starting cluster to elect a leader and register its nodes, and explains why a node stays off."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

@@ -4,8 +4,6 @@ A lesson may use `sleep` in place of a server, and each command would then use u
 cancel scope, the limit applies to all code that runs inside it, so it is kept in a context variable.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Fails a wait for services if another command ends their `pre_start` steps."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 

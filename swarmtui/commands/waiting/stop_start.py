@@ -4,8 +4,6 @@ Stopping or killing a node or task is a fault, which the managers repair; stoppi
 keeps its spec and replica count. Its published ports are released, so that the user can run the same program by hand.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Implements `--timeout` of `stop` and `down`: kills the tasks that take longer to stop."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 import trio

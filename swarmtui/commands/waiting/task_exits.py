@@ -1,7 +1,5 @@
 """Reports task exits during `up --foreground` and finds the exit code for `--exit-code-from`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import attrs

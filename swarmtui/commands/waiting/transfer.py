@@ -1,7 +1,5 @@
 """Waits for the result of a leadership transfer, for as long as the cluster's timings and links may delay it."""
 
-from __future__ import annotations
-
 import trio
 
 from swarmtui.commands.framework.command import Context

@@ -3,8 +3,6 @@
 It runs in the loop of `wait_healthy`, and adds fresh health checks to what that loop finds. `health.working` judges.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 

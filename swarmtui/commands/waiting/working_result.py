@@ -1,7 +1,5 @@
 """Runs `status --wait`, and prints its result: the status, the verdict, and the last output of what has failed."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from typing import Any
 

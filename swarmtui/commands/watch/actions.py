@@ -1,7 +1,5 @@
 """`watch`: restart a service when its files change. For a container, first rebuild the image or copy the files in."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path

@@ -3,8 +3,6 @@
 Containers that start later get the files from their node (`agent.containers.synced_files`).
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import tempfile

@@ -1,7 +1,5 @@
 """Says what `watch` does about an edit: in lines of output, and as fields for the console."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

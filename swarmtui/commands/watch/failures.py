@@ -1,7 +1,5 @@
 """Tells the user of `watch` when the code that it has restarted fails."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 

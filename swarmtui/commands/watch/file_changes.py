@@ -8,8 +8,6 @@ in which this process may have been suspended, the files are compared with their
 watchfiles polls, they are compared regularly, because it misses a file that is replaced by an older copy.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing

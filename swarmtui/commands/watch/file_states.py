@@ -1,7 +1,5 @@
 """Finds changed files without events, by comparing their size and time with what was last seen. All methods block."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Collection, Iterable

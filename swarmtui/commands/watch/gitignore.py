@@ -4,8 +4,6 @@ pathspec does not fit: its patterns also match everything below a directory, so 
 files in it, and it has no character classes such as `[[:upper:]]`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import stat

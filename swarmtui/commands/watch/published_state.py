@@ -1,7 +1,5 @@
 """Publishes what `watch` is doing, so that `status --wait` does not judge the code from before an edit."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager

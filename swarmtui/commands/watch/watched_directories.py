@@ -5,8 +5,6 @@ two. A single file is watched through its directory, because editors and Git rep
 the old inode.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path

@@ -6,8 +6,6 @@ is not used, because the rule could never match. A rule that copies files into a
 Compose, because the container needs generated files too.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from bisect import bisect_left

@@ -1,7 +1,5 @@
 """Handles the keys that change the cluster, such as K (kill), R (restart), X (partition) and - (slow motion)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from swarmtui.console.actions.colour_keys import ColourKeys

@@ -1,7 +1,5 @@
 """Handles the keys that write the next colour: W, and w in the partition dialog."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

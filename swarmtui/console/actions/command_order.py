@@ -3,8 +3,6 @@
 Each command waits for the one before it, but not for long: a write may be waiting for the `heal` that follows it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

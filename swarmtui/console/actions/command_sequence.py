@@ -1,7 +1,5 @@
 """Runs a `:` line that has several commands, as in `a; b && c`, and shows their results together."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 

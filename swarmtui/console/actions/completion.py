@@ -1,7 +1,5 @@
 """Completes commands after `:`, using the shell completion grammar and the cluster's names."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from textual.suggester import Suggester

@@ -1,7 +1,5 @@
 """Runs the commands of the `:` line that the console implements itself, such as `theme` and `logs`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Protocol
 

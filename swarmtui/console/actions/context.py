@@ -1,7 +1,5 @@
 """Defines the parts of the application that key handlers use, so that they need no circular import."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import attrs

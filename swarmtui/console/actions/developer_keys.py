@@ -1,7 +1,5 @@
 """Handles the keys for services and their output, and the keys from `keys.toml`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from string import Template
 

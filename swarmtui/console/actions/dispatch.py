@@ -1,7 +1,5 @@
 """Runs the user's commands, from a key or typed: asks for confirmation if needed, echoes it and shows the result."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

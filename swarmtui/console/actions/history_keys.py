@@ -1,7 +1,5 @@
 """Handles the history keys: hold (freeze) the view, move it, play a story, set a marker and record."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Callable

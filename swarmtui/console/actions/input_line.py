@@ -1,7 +1,5 @@
 """Opens the input line for a command, a filter or a prompt, and restores the focus when it closes."""
 
-from __future__ import annotations
-
 from textual.message import Message
 
 from swarmtui.console.actions.completion import Completer, command_summaries, last_command

@@ -1,7 +1,5 @@
 """Handles the commands that only a lesson's pages show: those of a named client, and those that need a shell."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from itertools import pairwise, takewhile

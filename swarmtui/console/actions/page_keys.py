@@ -1,7 +1,5 @@
 """Handles the keys that open a page about the selection: details, an explanation or an election diagram."""
 
-from __future__ import annotations
-
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.details import detail_lines
 from swarmtui.console.explaining import explain_subject, list_subjects

@@ -1,7 +1,5 @@
 """Starts other programs on the console's terminal, in the background or in the browser."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

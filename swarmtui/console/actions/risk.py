@@ -3,8 +3,6 @@
 The rules need the cluster's status. It is built from the console's snapshot, so a key press needs no request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Decides which story a key plays."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

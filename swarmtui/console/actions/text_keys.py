@@ -1,7 +1,5 @@
 """Handles the keys that search, select and copy the rows of a pane."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from swarmtui.commands.framework.docker_text import counted

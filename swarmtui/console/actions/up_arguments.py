@@ -1,7 +1,5 @@
 """Gives a later `up` or `run` the files, variables and profiles of the `up` that opened the console."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.commands.options.project import FILE_OPTIONS

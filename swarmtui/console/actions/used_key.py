@@ -1,7 +1,5 @@
 """Finds the keys of the key-value store that a command line writes or reads."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.commands.verbs.experiments import FILL_KEY

@@ -1,7 +1,5 @@
 """Handles the keys that act on what the screen shows: sort a table, save the screen, and Esc."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

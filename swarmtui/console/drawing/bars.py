@@ -1,7 +1,5 @@
 """Draws the two rows that enclose every screen: the header and the keys."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.frame import padded

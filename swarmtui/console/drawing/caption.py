@@ -1,7 +1,5 @@
 """Draws the two parts that the lab and the lessons add: a caption above the cluster, and client requests below it."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Draws a row of node cards, with a divider at each network partition and each leader's links below."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import chain, repeat
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Draws the outcomes of the last minute's connections to published ports, as one row below the writes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import Line, Span, merge_spans, one_line

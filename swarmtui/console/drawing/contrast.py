@@ -4,8 +4,6 @@ A theme's colours are chosen against its background. Text is also faded, tinted 
 final colour is decided here, once its background is known.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from rich.style import Style

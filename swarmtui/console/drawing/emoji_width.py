@@ -5,8 +5,6 @@ takes one cell in some, and two in others. They agree on the character alone. So
 for any further cell that the layout gave it. This happens last, so filters, searches and copies see the original text.
 """
 
-from __future__ import annotations
-
 import re
 
 from rich.cells import cell_len

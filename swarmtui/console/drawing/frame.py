@@ -1,7 +1,5 @@
 """Draws a border around lines, with titles in its top and bottom edges."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, line_width

@@ -3,8 +3,6 @@
 An ink names a meaning (`leader`, `down`, `term-3-fill`), never a colour. `styles` gives it the theme's colours.
 """
 
-from __future__ import annotations
-
 import locale
 import os
 import re

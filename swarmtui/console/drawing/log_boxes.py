@@ -3,8 +3,6 @@
 A committed entry is a filled `[3]` and an uncommitted one a hollow `(3)`, so that the two differ without colours too.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterable, Sequence
 

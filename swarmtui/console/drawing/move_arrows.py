@@ -1,7 +1,5 @@
 """Draws the arrow above the cards, from the nodes that tasks have left to the nodes where they arrived."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 from itertools import pairwise

@@ -3,8 +3,6 @@
 Each state has its own border shape as well as its own colour, so that a card can be read without colours.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Sequence
 from functools import lru_cache

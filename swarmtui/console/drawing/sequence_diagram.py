@@ -4,8 +4,6 @@ The lifelines are either close together, with each row's text beside them, or as
 text between them. The second form is called lanes. In both, `progress` is how far the messages have come, from 0 to 1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import pairwise
 

@@ -3,8 +3,6 @@
 Every ink is derived from variables that all themes have, so a theme needs no change when an ink is added.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import attrs

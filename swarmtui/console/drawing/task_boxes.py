@@ -4,8 +4,6 @@ The selected task and those that have changed are the last to lose their names. 
 counted, and no mark stands without a name or a count.
 """
 
-from __future__ import annotations
-
 import enum
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence

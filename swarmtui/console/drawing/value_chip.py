@@ -3,8 +3,6 @@
 Different values have different texts at any width, so that chips can be read without their colours.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 

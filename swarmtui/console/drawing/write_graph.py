@@ -1,7 +1,5 @@
 """Draws the last minute's writes as a bar chart, coloured by Raft term. A second without writes has no bar."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from itertools import groupby

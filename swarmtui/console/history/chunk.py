@@ -1,7 +1,5 @@
 """Stores one segment of the timeline: its initial state, its observations and an index of its events."""
 
-from __future__ import annotations
-
 from array import array
 
 from swarmtui.console.history.packed import Packed

@@ -1,7 +1,5 @@
 """Converts node and host journals into observations, for the time before the console opened."""
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Iterable, Iterator, Mapping
 from operator import itemgetter

@@ -1,7 +1,5 @@
 """Converts the records in older recordings of a Docker swarm to today's form."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.model.observations import RecordsSeen

@@ -1,7 +1,5 @@
 """Builds the observations that start a recording. They reproduce the console's state at that time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from operator import itemgetter
 

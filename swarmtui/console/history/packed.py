@@ -1,7 +1,5 @@
 """Stores objects compactly and restores copies of them. The bytes never leave this process."""
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import io

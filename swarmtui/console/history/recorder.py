@@ -3,8 +3,6 @@
 Recordings get shared, so they never contain task output, and records are redacted as for a read-only observer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import get_args

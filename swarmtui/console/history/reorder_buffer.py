@@ -4,8 +4,6 @@ Each node has its own connection, so a vote can arrive before the candidacy that
 live view but confusing when stepping through events.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Hashable, Iterator
 from itertools import count

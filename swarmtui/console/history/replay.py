@@ -4,8 +4,6 @@ The file is read in small steps, so that a long recording opens at once. If it d
 continues as the view advances, and the beginning is dropped.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Callable

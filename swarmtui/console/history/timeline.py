@@ -4,8 +4,6 @@ A *moment* is a time in seconds since the epoch that never decreases, even if th
 `Timeline.wall_time` converts it to wall-clock time.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from bisect import bisect_right, insort

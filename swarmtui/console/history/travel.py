@@ -1,7 +1,5 @@
 """Tracks which moment of the cluster's history the console shows, and moves the view through time."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Parses typed times: `14:02`, `14:02:11.4`, `-30s`, `+2m`."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime, timedelta
 

@@ -3,8 +3,6 @@
 These are pure functions. A key changes the cluster only through a command that the user could also type.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING

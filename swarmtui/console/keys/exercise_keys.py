@@ -1,7 +1,5 @@
 """Chooses the console's keys that an exercise, or a lesson's last page, offers in its key row."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.bars import KeyHint

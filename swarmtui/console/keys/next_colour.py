@@ -1,7 +1,5 @@
 """Chooses the colour that a key writes next, and asks before it overwrites anything else. These are pure functions."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from swarmtui.console.drawing.ink import one_line

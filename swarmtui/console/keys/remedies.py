@@ -1,7 +1,5 @@
 """Chooses the keys that end the present troubles, for the key bar. These are pure functions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

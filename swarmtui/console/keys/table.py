@@ -16,8 +16,6 @@ To add a key:
 4. Run `python -m tests.system.docs.tables` to add it to the reference, and test it in `tests/console/keys/`.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 import attrs

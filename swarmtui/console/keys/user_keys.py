@@ -1,7 +1,5 @@
 """Loads the user's key bindings from `keys.toml`. Invalid entries are reported and ignored."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import tomllib

@@ -13,8 +13,6 @@
 Failures are reported as observations and retried until `stop` is called.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Streams every change of the locks' keys from a manager, and reports a summary a few times a second."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 

@@ -1,7 +1,5 @@
 """Requests Raft log ranges from nodes: rate-limited, one at a time per node, and only the latest request."""
 
-from __future__ import annotations
-
 import trio
 
 from swarmtui.client import Cluster

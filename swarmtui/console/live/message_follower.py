@@ -1,7 +1,5 @@
 """Streams each manager's reports of its Raft messages, while the screen shows them."""
 
-from __future__ import annotations
-
 import trio
 
 from swarmtui.client.cluster import Cluster

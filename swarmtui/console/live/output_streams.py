@@ -1,7 +1,5 @@
 """Follows task output with one stream per task, reconnecting when a stream fails."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

@@ -4,8 +4,6 @@ Each node's status updates show how far it has got. When another manager becomes
 cancelled, and a new one begins with all records. The locks come from the same source.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping
 

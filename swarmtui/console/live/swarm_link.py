@@ -1,7 +1,5 @@
 """Connects the console to a Docker swarm: turns polls into observations and runs commands."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import partial
 

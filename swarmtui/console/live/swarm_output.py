@@ -1,7 +1,5 @@
 """Follows task output on a Docker swarm with one stream per service, because each stream may be an ssh session."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Collection
 

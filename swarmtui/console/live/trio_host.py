@@ -8,8 +8,6 @@ A thread can have only one guest run at a time. trio must leave the signal wakeu
 handlers conflict. The run must end before the loop closes, so `stop` cancels it and waits.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any, TypeVar

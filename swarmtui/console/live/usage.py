@@ -1,7 +1,5 @@
 """Measures the CPU and memory of the running tasks, as `stats` does. Each measurement reads all processes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 

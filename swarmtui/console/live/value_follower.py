@@ -3,8 +3,6 @@
 A manager is read again only after it has applied more entries, and none is read before a key is used.
 """
 
-from __future__ import annotations
-
 import hmac
 import os
 

@@ -1,7 +1,5 @@
 """Asks for confirmation before a command that would lose quorum or a last replica. The default is No."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import ClassVar
 

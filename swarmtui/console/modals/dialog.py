@@ -1,7 +1,5 @@
 """Provides the base class for dialogs, which dim the screen below them."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import TypeVar
 

@@ -1,7 +1,5 @@
 """Shows a real election as a sequence diagram, frozen so that it does not change while being read."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Mapping, Sequence
 from typing import ClassVar

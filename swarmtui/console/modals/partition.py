@@ -1,7 +1,5 @@
 """Lets the user split the nodes, services or tasks into two groups, and says what that will do."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 import attrs

@@ -1,7 +1,5 @@
 """Provides the base class for questions, which only a user who could see them can confirm."""
 
-from __future__ import annotations
-
 import math
 from typing import ClassVar, TypeVar
 

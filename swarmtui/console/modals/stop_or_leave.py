@@ -1,7 +1,5 @@
 """Asks whether Ctrl-C should stop the project, as in Docker Compose, or only close the console."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from textual.app import ComposeResult

@@ -1,7 +1,5 @@
 """Shows a scrollable page of text: help, command output or live details."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import ClassVar, NamedTuple
 

@@ -1,7 +1,5 @@
 """Shows the explanation for the `e` key, frozen so that it does not change while being read."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import ClassVar
 

@@ -1,7 +1,5 @@
 """Says how the two kinds of cluster differ. The display asks this before it shows what only one of them has."""
 
-from __future__ import annotations
-
 import attrs
 
 

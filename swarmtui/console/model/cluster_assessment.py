@@ -11,8 +11,6 @@ and each step uses only those before it:
 `SwarmAssessment` replaces what Docker reports directly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cached_property
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Defines the immutable snapshot of the cluster that the panes draw."""
 
-from __future__ import annotations
-
 import enum
 from collections import Counter
 from collections.abc import Iterable, Mapping

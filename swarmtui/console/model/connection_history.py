@@ -1,7 +1,5 @@
 """Keeps the host's counts of the connections to published ports for the last minute, by second and service."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 

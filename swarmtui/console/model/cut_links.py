@@ -1,7 +1,5 @@
 """Works out which nodes the cut links separate."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

@@ -1,7 +1,5 @@
 """Detects the observations that change something. In an idle cluster, nearly all of them repeat the last one."""
 
-from __future__ import annotations
-
 from operator import attrgetter
 
 import attrs

@@ -1,7 +1,5 @@
 """Keeps a bounded list of recent events."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Iterable, Reversible
 from itertools import islice

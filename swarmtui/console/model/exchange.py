@@ -1,7 +1,5 @@
 """Defines an exchange, which is one row of a sequence diagram: some messages of one kind, or what some nodes did."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Hashable, Iterable, Sequence
 from typing import NamedTuple

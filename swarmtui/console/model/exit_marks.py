@@ -3,8 +3,6 @@
 An `ExitMark` is such a line. It is unrelated to `Mark`, a node's status update.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

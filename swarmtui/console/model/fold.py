@@ -5,8 +5,6 @@ they are updated with each observation. Taking a snapshot must never change the 
 past from observations alone.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Keeps what the console knows about the host: its latest report, or why there is none."""
 
-from __future__ import annotations
-
 from swarmtui.console.model.observations import HostSeen
 from swarmtui.wire.host_calls import FaultReport, HostReport
 

@@ -4,8 +4,6 @@ All managers apply the same entries. So a report also says what the value was on
 covers, from which a replay knows the value before and after an entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 
 import attrs

@@ -4,8 +4,6 @@ Times are the nodes' own timestamps. A leader's first commit marks when writes r
 before an entry of its own term (Raft, section 5.4.2).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 

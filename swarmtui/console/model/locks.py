@@ -4,8 +4,6 @@ A lock can change hands hundreds of times a second. So the console's connection 
 history and recordings get only its rows.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Iterable
 

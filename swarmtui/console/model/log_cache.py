@@ -7,8 +7,6 @@ A committed entry is cached permanently. An uncommitted one can be overwritten w
 it is discarded and fetched again when its node's term changes.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Defines the node conditions and the symbol, label and colour of each."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping
 

@@ -4,8 +4,6 @@ The newest evidence wins: a node's own status update overrides an earlier report
 means only that the node is silent; a refused connection means that it is dead.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """Builds the rows of the node strip."""
 
-from __future__ import annotations
-
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import NodeRow
 from swarmtui.console.model.leaderships import Leaderships

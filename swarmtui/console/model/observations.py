@@ -3,8 +3,6 @@
 `node` is always a node's name.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.model.key_values import KeyUsed, ValueSeen

@@ -4,8 +4,6 @@ Rows are sorted by `order`, which differs from their time only if the clock was 
 and never decreases within a task's stream, so new lines still appear at the end.
 """
 
-from __future__ import annotations
-
 import copy
 import math
 from bisect import bisect_right

@@ -4,8 +4,6 @@ Records are streamed from one manager at a time, and the next manager may be beh
 so older changes are ignored.
 """
 
-from __future__ import annotations
-
 from itertools import chain
 from typing import Any, TypeVar
 

@@ -4,8 +4,6 @@ Only changes are stored. They are drawn in buckets aligned to the clock, so the 
 never flickers.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import attrs

@@ -4,8 +4,6 @@ A row must match every word, ignoring case. A word that starts with `!` excludes
 tried as plain text and as a regular expression, so `a+b` finds the text `a+b` and an incomplete pattern is allowed.
 """
 
-from __future__ import annotations
-
 import re
 import signal
 import warnings

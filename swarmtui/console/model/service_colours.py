@@ -1,7 +1,5 @@
 """Assigns each service a colour, which it keeps when other services are added or removed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 

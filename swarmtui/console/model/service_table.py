@@ -1,7 +1,5 @@
 """Builds all service and task rows, with the same counts and problems that `status` reports."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Keeps the service and task rows, and builds them again only when something that they show has changed."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from swarmtui.console.model.cluster_assessment import ClusterAssessment

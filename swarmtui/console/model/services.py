@@ -4,8 +4,6 @@ A task on a node known to be dead or paused does not count as running, even thou
 `health.troubles` decides whether a service is in trouble; this module describes the other states.
 """
 
-from __future__ import annotations
-
 import enum
 import math
 from collections import defaultdict

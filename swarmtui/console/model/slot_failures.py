@@ -1,7 +1,5 @@
 """Summarises the failures of each slot, so that a failing slot looks the same however briefly its attempts run."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Finds the slow-motion factor in the host's report."""
 
-from __future__ import annotations
-
 from swarmtui.objects import older_wording
 from swarmtui.objects.faults.fault_kinds import FaultKind
 from swarmtui.wire.host_calls import HostReport

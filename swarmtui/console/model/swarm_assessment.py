@@ -1,7 +1,5 @@
 """Assesses a Docker swarm from what its leader last reported. Docker exposes no terms, votes or log."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 

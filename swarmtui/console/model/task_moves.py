@@ -4,8 +4,6 @@ Strictly, a task never moves: its slot gets a new task on another node. Moves ar
 they are the same for a live cluster, a recording and a Docker swarm. A global service's tasks belong to their nodes.
 """
 
-from __future__ import annotations
-
 import enum
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence

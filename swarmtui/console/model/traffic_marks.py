@@ -1,7 +1,5 @@
 """Finds the tasks that network faults cut off or slow down."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 import attrs

@@ -1,7 +1,5 @@
 """Gives each value of a key a colour, so that equal values look alike and different ones do not."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 import attrs

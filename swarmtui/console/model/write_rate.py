@@ -1,7 +1,5 @@
 """Counts the entries that leaders commit in each second."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from swarmtui.console.model.node_knowledge import SILENT_AFTER_S

@@ -1,7 +1,5 @@
 """Draws the Events pane, newest event last."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen

@@ -1,7 +1,5 @@
 """Draws the chart of the last minute: committed entries, connections to published ports, and who led."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.console.arrangement import WRITES

@@ -1,7 +1,5 @@
 """Provides the base class of applications that accept `--share`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar
 

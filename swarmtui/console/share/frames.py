@@ -1,7 +1,5 @@
 """Encodes a screen as rows of styled text, and a change of screen as a server-sent event."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from functools import lru_cache

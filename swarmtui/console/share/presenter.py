@@ -1,7 +1,5 @@
 """The presenter's side of sharing: captures the screen, and shows the URL and the number of viewers."""
 
-from __future__ import annotations
-
 import attrs
 import trio
 from textual.widgets import Static

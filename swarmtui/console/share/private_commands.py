@@ -4,8 +4,6 @@ The managers report a write's key and value in many ways. All of them pass `mask
 also stay out of the history and of recordings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import attrs

@@ -1,7 +1,5 @@
 """Serves the viewer's page and its stream of frames over HTTP, one request per connection."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import re

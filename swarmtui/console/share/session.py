@@ -1,7 +1,5 @@
 """Runs the server in a thread that outlives the application, so that a lesson can restart and keep its viewers."""
 
-from __future__ import annotations
-
 import ipaddress
 import socket
 import threading

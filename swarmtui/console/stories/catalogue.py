@@ -1,7 +1,5 @@
 """Puts a story together for a log entry, a fault, an election or a row of "What happened"."""
 
-from __future__ import annotations
-
 import heapq
 import math
 from collections.abc import Iterable, Sequence

@@ -4,8 +4,6 @@ No report has these messages, so they are inferred: a manager that has committed
 has answered.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 import attrs

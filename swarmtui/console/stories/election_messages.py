@@ -5,8 +5,6 @@ every voter, so its other requests are drawn as sent. An answer is drawn as arri
 as a refusal, or among the votes that elected it.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 

@@ -4,8 +4,6 @@ Each step comes from events that the nodes reported, and has a time at which all
 are those of `election_messages`.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby

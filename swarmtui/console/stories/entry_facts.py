@@ -4,8 +4,6 @@ No event reports a write. The evidence is each manager's log, its marks, the ent
 the leader's list of the copies that it counted.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 

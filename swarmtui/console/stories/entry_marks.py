@@ -4,8 +4,6 @@ That is usually the time of the leader's first mark with the entry. But a leader
 that mark only once it is resumed, and one that is killed never does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 import attrs

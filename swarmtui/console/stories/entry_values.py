@@ -4,8 +4,6 @@ The history is too coarse for this, because all managers apply an entry within m
 the index that the manager has applied at that step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

@@ -4,8 +4,6 @@ A node reports its log a moment after it has changed, and the host reports a rep
 alone, a step could show a paused or dead node acting, or a message arriving across a cut.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import attrs

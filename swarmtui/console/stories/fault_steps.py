@@ -1,7 +1,5 @@
 """Makes steps of the faults or repairs of one command, and of what they did to the managers."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Sequence
 

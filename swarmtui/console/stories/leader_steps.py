@@ -1,7 +1,5 @@
 """Tells a change of leader where it is not the subject: a whole election in one step, and a leader that missed it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 

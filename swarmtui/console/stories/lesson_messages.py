@@ -1,7 +1,5 @@
 """Chooses the exchanges that a lesson's page is about, and as many of them as it has room for."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

@@ -1,7 +1,5 @@
 """Tells what became of the tasks on nodes that failed: which died with them, which were replaced, and which wait."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Sequence
 

@@ -1,7 +1,5 @@
 """Tells a promotion or a demotion: the entries that change the members, and what the majority then is."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

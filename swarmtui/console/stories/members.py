@@ -4,8 +4,6 @@ A change of the members is a log entry, and holds from that entry on. Managers a
 gone by now, so the voters that leaders listed in their status are used as well.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.stories.reports import Reports

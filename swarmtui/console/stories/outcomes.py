@@ -1,7 +1,5 @@
 """Words what the managers made of a write when they applied it. No earlier step of a story may tell that."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

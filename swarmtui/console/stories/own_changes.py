@@ -4,8 +4,6 @@ A command that waits for a majority has no answer that could name its entry. So 
 appear while the command runs. Only a command that failed without changing anything leaves the previous change in place.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import takewhile

@@ -3,8 +3,6 @@
 Who could reach whom is worked out from the host's events, because managers without a leader report little.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import combinations

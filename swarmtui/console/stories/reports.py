@@ -1,7 +1,5 @@
 """Collects what a story is made from."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import attrs

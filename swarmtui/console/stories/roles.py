@@ -9,8 +9,6 @@ are, so it can be behind a step or ahead of it. A card therefore has the newest 
 A node that has just been started has neither. Its card is that of the history, up to the term that is yet to start.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 

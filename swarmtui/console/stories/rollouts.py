@@ -1,7 +1,5 @@
 """Finds a service's updates, rollbacks and restarts in the events, and what became of each slot."""
 
-from __future__ import annotations
-
 import enum
 import math
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Defines a story, its steps, and a position in it."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping
 

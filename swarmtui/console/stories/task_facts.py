@@ -1,7 +1,5 @@
 """Finds in the events which tasks were created, why, and how they ended."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

@@ -4,8 +4,6 @@ The leader's events prove each decision. A node that has started a task must hav
 recorded it as running must have got the node's report.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 import attrs

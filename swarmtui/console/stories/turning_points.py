@@ -7,8 +7,6 @@ steps are details, and there are two rules for them:
 - Of a long run of details, such as split votes, only the beginning and the end are told.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import groupby
 

@@ -4,8 +4,6 @@ The order of one task's end and the next one's start is that of their nodes' rep
 As on the live cards, "old" and "new" name the versions, so a rollback replaces new tasks with old ones.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

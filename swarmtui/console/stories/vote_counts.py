@@ -1,7 +1,5 @@
 """Adds to an election's steps which votes its winner has counted, and which came too late."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

@@ -7,8 +7,6 @@ back from a follower that does not answer.
 Each manager's box is its own log at the entry's index, so it shows a rival if it has one: an entry of another term.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Mapping, Sequence
 

@@ -4,8 +4,6 @@ The OSC 52 escape sequence also works over ssh, but macOS Terminal ignores it an
 is also given to the clipboard programs that apply.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import subprocess

@@ -7,8 +7,6 @@ thread's full queue. The thread's death is therefore treated as SIGHUP. The hand
 they run even while the loop is blocked. An alarm kills the process after LEAVE_SECONDS.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import threading

@@ -3,8 +3,6 @@
 A frame costs much more than a key. So nothing is drawn while more input waits, except often enough to show progress.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from contextlib import ExitStack

@@ -3,8 +3,6 @@
 Terminals with kitty's keyboard protocol report Shift before the K of Shift+K, and Cmd before a switch of windows.
 """
 
-from __future__ import annotations
-
 from textual import events
 from textual.message import Message
 

@@ -1,7 +1,5 @@
 """Runs an application on the user's terminal, so that neither stray input nor an error leaves a screen of garbage."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import io

@@ -4,8 +4,6 @@ Textual resends each changed line in full, with colour codes before every word. 
 line changes, but only in a few digits.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from itertools import groupby, repeat

@@ -1,7 +1,5 @@
 """Saves the screen as SVG or plain text."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import re

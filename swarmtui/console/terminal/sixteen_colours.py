@@ -4,8 +4,6 @@ Rich takes the nearest colour, which for a muted one is grey. This keeps the hue
 backgrounds, on which no ANSI colour would be readable.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from rich.color import Color as RichColor

@@ -1,7 +1,5 @@
 """Holds every use of Textual's private API, so that only this file needs checking for a new Textual release."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Takes the keys that were pressed while no application was reading the terminal."""
 
-from __future__ import annotations
-
 import os
 import sys
 import termios

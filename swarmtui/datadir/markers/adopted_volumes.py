@@ -3,8 +3,6 @@
 They come from containers that swarmtui 0.5.0 started, or from an earlier cluster of the same directory.
 """
 
-from __future__ import annotations
-
 import contextlib
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Records how each service was last read from the project's files, so that `status --wait` can read them again."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 

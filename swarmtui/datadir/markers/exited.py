@@ -3,8 +3,6 @@
 The file holds the last run's records; see `commands.machine.last_run`.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Such a volume holds the image's files, and no data. Compose gives it up at `down
 has changed too, and the old volume stays until `down --volumes`.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

@@ -1,7 +1,5 @@
 """Marks a cluster that `swarmtui run` started and that `up` has not been used on since. The last `run` stops it."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

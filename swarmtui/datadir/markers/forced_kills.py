@@ -3,8 +3,6 @@
 A task's status cannot do that: the managers stop during `down`, and a removed service's tasks are deleted at once.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The record has a second hard link in the user's state directory. Its link count 
 exists, wherever it has been moved to. There is no second link if the two directories are on different file systems.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Records which engines hold tags of the cluster (`engine.pin_tags`), so that `down` finds them and asks no other."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.datadir.markers.marker import lines_marker

@@ -5,8 +5,6 @@ moved has lost the marker, and so removes its containers too. The marker holds a
 until the next `down`.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The manifest lists the files that the cluster was created from. Commands cannot 
 running host rewrites the manifest. So they write `project-files.json`, which takes precedence.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

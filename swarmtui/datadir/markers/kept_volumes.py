@@ -5,8 +5,6 @@ The cluster may have created such a volume earlier, and an engine cannot remove 
 A process's volume is a directory named after its key in the file. The record of that key holds the volume's `name`.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.datadir.markers.marker import list_keys, text_marker

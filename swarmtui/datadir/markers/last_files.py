@@ -1,7 +1,5 @@
 """Records which project files the last `up` read, so that `up` and `run` can tell if they read others."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

@@ -12,8 +12,6 @@ The nodes register only once the host has done so. Otherwise, after a shutdown t
 report their tasks as lost, and the leader would replace those at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Reads and writes one marker file."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Collection

@@ -3,8 +3,6 @@
 Only `up` and `run` choose numbers. Everything else reads them here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice

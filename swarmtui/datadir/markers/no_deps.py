@@ -1,7 +1,5 @@
 """Lists the services that `up --no-deps` has started. They may use another server in place of one of the project's."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path

@@ -3,8 +3,6 @@
 `up` writes it before any task starts. The hosts of other clusters read it (`host.network.guard`).
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

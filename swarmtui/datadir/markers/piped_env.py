@@ -4,8 +4,6 @@ They cannot read the pipe themselves: its writer may be gone by then, or ask for
 secrets, so it is in the private directory, and is deleted when the cluster stops.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple

@@ -4,8 +4,6 @@ They may hold credentials, so their file lies beside the cluster's sockets, in a
 Two shells can have different directories for sockets, so a marker names the one that is in use.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Records what the project's files say may be shared with other runs of the project, for the nodes that start tasks."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

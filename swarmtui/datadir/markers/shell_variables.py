@@ -4,8 +4,6 @@ Variables that are the source of a secret are withheld from tasks. Each has a fi
 for each project file or stack that declares such a secret. A file from 0.7.0 is empty.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

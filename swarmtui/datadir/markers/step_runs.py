@@ -1,7 +1,5 @@
 """Tells a service's other replicas how the last run of its `pre_start` steps has ended."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

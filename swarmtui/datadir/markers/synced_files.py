@@ -3,8 +3,6 @@
 The list is `synced/SERVICE.json` in the cluster's directory. It is valid for one image, and until `down`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The project cannot tell: a path may depend on the variables and files of the com
 `value-files/SERVICE.json`, keyed by the value's ID, so that a rollback also returns to the previous file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Records which engines hold a cluster's volumes, so that `down --volumes` finds them even if DOCKER_HOST changes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.datadir.markers.marker import lines_marker, text_marker

@@ -1,7 +1,5 @@
 """Tells `status --wait` which edits a running `watch` has yet to apply, and which it has failed to apply."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Runs the ssh process that logs in to a server. As with Docker, it has no terminal, so a prompt needs SSH_ASKPASS."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

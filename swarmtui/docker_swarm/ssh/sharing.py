@@ -5,8 +5,6 @@ further login is made only if all others have refused a session, as sshd does be
 logs in by itself, so every attempt is paced here.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping
 

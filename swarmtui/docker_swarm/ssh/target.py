@@ -1,7 +1,5 @@
 """Turns a context's ssh URL into the command that Docker would run, and reads the user's ssh settings for it."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ Each connection is then a login of its own, and only the engine's answer shows t
 since the last answer count as refused, and keep to the same limit as shared ones.
 """
 
-from __future__ import annotations
-
 import time
 
 import httpcore

@@ -6,8 +6,6 @@ leader, which either has a majority or will step down within an election timeout
 silent managers that may still be running are too few to form a majority.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 import attrs

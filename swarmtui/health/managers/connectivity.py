@@ -9,8 +9,6 @@ Counting managers is not enough then. Three rules decide:
    newest log wins. Otherwise every manager that reaches a majority may be too far behind.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Collection
 from functools import lru_cache

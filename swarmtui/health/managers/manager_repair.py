@@ -3,8 +3,6 @@
 The commands name a node by its ID, because Docker allows two nodes to have the same host name.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping, Sequence
 

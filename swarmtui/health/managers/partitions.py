@@ -3,8 +3,6 @@
 A one-way cut counts as two-way, because calls need both ways.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from itertools import combinations, product
 

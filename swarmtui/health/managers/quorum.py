@@ -5,8 +5,6 @@ If links between them are cut, it matters which ones fail: see `health.managers.
 The callers count the voters: `health.managers.assessment` by polling them, and the console from its event streams.
 """
 
-from __future__ import annotations
-
 import enum
 
 from msgspec import Struct

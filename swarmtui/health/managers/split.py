@@ -5,8 +5,6 @@ both sides. Different leaders alone prove nothing, because an election can end b
 a manager before, so within one swarm each list of managers has both leaders.
 """
 
-from __future__ import annotations
-
 import itertools
 import shlex
 from collections.abc import Mapping, Sequence

@@ -6,8 +6,6 @@ A container's port that has listened only on its loopback address gives way to o
 Times are monotonic seconds.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import math
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Finds where the tasks really listen, for display. A Procfile's line may ignore its `PORT`, and choose another."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from swarmtui.objects.addresses import LOOPBACK, join_address, slot_port

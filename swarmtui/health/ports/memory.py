@@ -8,8 +8,6 @@
 Each `now` is in monotonic seconds, and each `wall` is the same moment in seconds since the epoch.
 """
 
-from __future__ import annotations
-
 import attrs
 from msgspec import Struct
 

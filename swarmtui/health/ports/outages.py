@@ -5,8 +5,6 @@ that a Procfile's line chose itself and kept. A port in the ephemeral range may 
 only if the line has its number. `notes` words the result for users.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Finds the troubles of services' ports, in what the host has seen of them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from swarmtui.health.port_advice import other_port_choices, variable_step

@@ -18,8 +18,6 @@ Add no rule for an ambiguous case: a dead server and a finished breakpoint leave
 (`outages`), and a row in tests/health/ports/port_cases.txt.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Decides which of the file's ports to watch for a wrong server: the old ports, and those that are taken."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 
 from msgspec import Struct

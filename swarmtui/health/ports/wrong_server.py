@@ -1,7 +1,5 @@
 """Describes a connection that has reached another server than the service to which the file gives its port."""
 
-from __future__ import annotations
-
 from swarmtui.health.port_advice import add_variable_advice
 from swarmtui.wire.host_calls import WrongConnection
 

@@ -4,8 +4,6 @@ A warm process takes 25 MB, a third of the memory of a one-node cluster. With on
 command and exits after IDLE_S without a command. In a larger cluster it starts after the nodes and keeps running.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import importlib

@@ -5,8 +5,6 @@ imports its modules and then waits for the first line on that pipe, without touc
 only after the checks that precede every start of a node (`supervisor`), so starting the interpreter early is harmless.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import subprocess

@@ -16,8 +16,6 @@ On {"commands": path}, the server listens at that path and starts the warm proce
 This module imports very little, so that the host can take its lock before the slow imports.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import importlib

@@ -1,7 +1,5 @@
 """Sets up a forked process: drops what it inherited and sets its title. Linux only."""
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import os

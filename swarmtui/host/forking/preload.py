@@ -5,8 +5,6 @@ server loads before it forks is also shared by all nodes. The imports that look 
 or a library imports inside a function.
 """
 
-from __future__ import annotations
-
 import encodings.idna  # noqa: F401
 import ssl
 from functools import cache

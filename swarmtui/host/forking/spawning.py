@@ -4,8 +4,6 @@ A fork takes milliseconds, whereas a new interpreter takes half a second of CPU 
 holds the write end of the node's power pipe. Nothing here uses a thread, because the system may refuse one.
 """
 
-from __future__ import annotations
-
 import array
 import contextlib
 import json

@@ -6,8 +6,6 @@ began or ended at that moment, it would treat the waiting connections as if they
 A connection is routed once it has reached a task, is held by a cut, has to wait for a task, or has ended.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

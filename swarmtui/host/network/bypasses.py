@@ -3,8 +3,6 @@
 A scan sees only the connections that are open at that moment, so finding none proves nothing.
 """
 
-from __future__ import annotations
-
 import os
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Finds the task that opened a connection: by the process that owns its socket, or by a container's address."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection
 
 import trio

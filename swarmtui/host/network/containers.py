@@ -1,7 +1,5 @@
 """Lists the running containers of a cluster's tasks, with their addresses."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from contextlib import aclosing
 from pathlib import Path

@@ -5,8 +5,6 @@ Waking a task for each message costs more than reading and writing it. So a rela
 read and write: at an end-of-file, an error, a full socket or a fault.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import selectors

@@ -4,8 +4,6 @@ A fault between services that could affect nothing is refused. Every other fault
 kind of traffic that it misses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import permutations
 

@@ -8,8 +8,6 @@ Another checkout can make the same mistake. Its tasks and its `run` are refused 
 own services (`datadir.port_watchers`), unless it has asked for another server (`markers.own_ports`, `markers.no_deps`).
 """
 
-from __future__ import annotations
-
 import enum
 import math
 import socket

@@ -11,8 +11,6 @@ The data of an unidentified caller is kept instead, unless every possible caller
 reset only if every possible caller would be. Otherwise a refusal holds it, and a reset leaves it alone.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Tells from a service's settings whether it calls another one. A call that only its source code makes is not seen."""
 
-from __future__ import annotations
-
 import re
 
 from swarmtui.objects.programs import texts_of

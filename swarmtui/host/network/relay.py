@@ -6,8 +6,6 @@ follows the data before it. Memory is bounded: a relay that cannot deliver stops
 Once a side has reset its connection, data for it is discarded. What it has sent before is still delivered.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import socket

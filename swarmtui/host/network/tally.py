@@ -1,7 +1,5 @@
 """Counts what each active fault has done to the forwarded connections. Does no I/O."""
 
-from __future__ import annotations
-
 import enum
 from collections import Counter
 from collections.abc import Iterable

@@ -4,8 +4,6 @@ A process is matched by its session, its SWARMTUI_TASK variable (its "mark"), or
 same IDs (see `platforms.task_labels`). A process with none of these belongs to the same task as its parent.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Collection
 

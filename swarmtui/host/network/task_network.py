@@ -1,7 +1,5 @@
 """Applies the fault table to the traffic between tasks, and reports what each fault affects and misses."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress

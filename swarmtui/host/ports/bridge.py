@@ -9,8 +9,6 @@ that port on loopback. A program that binds 0.0.0.0 needs no forwarding, and cou
 `engine/hosts_file` records the bridge addresses and adds the service names to the containers' hosts files.
 """
 
-from __future__ import annotations
-
 import contextlib
 import ipaddress
 from collections.abc import Callable, Collection, Sequence

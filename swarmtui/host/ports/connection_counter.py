@@ -5,8 +5,6 @@ sees the data. There is a report only for a second in which something was counte
 sleeps while there is no traffic.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter, deque
 from collections.abc import AsyncIterator, Callable, Collection

@@ -18,8 +18,6 @@ An injected kill is not hidden by waiting: until a task has accepted a connectio
 reset at once.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Tells whether a port that the host cannot listen on is held by a task that is about to stop."""
 
-from __future__ import annotations
-
 from swarmtui.host.feed import ManagerView
 from swarmtui.inspection.port_lookup import find_holding_task
 from swarmtui.objects.fixed_ports import is_bound_directly

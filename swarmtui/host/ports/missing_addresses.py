@@ -3,8 +3,6 @@
 The host does this for every command and the console, because it has the shell's variables that the tasks inherit.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Mapping
 from contextlib import suppress

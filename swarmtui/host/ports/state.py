@@ -1,7 +1,5 @@
 """The state of a published port, which its listener (`published`) and its connections (`forwarding`) share."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 

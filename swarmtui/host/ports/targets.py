@@ -1,7 +1,5 @@
 """Decides which tasks get the connections of a published port, and where each of them listens. Does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 
 from msgspec import Struct

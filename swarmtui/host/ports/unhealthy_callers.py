@@ -7,8 +7,6 @@ to become healthy itself. Once such a caller has given up on a task, its connect
 A port that was closed after a kill refuses all connections, so it must reopen if members may be waiting for each other.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 

@@ -14,8 +14,6 @@ A worker's directory may be recreated, but never a manager's: a voter that forgo
 `node_directories` handles later changes to nodes.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

@@ -13,8 +13,6 @@ A Raft log is always created before `node.json` refers to it. A log that goes mi
 its vote was lost with it. A node that is promoted a second time therefore gets a new log and a new member ID.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@
 (`storage.recovery`). The host then refuses to start the other, removed managers (`why_removed`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from pathlib import Path
 from time import time as wall_time

@@ -1,7 +1,5 @@
 """Recovers a cluster's only manager from what is readable of its log (`storage.salvage`)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -3,8 +3,6 @@
 Commands import this module at startup, so it must not import anything slow.
 """
 
-from __future__ import annotations
-
 import enum
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """The lab's Textual application: turns keys and clicks into moves."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Turns the lab's nodes into the console's cards."""
 
-from __future__ import annotations
-
 from swarmtui.console.drawing.cluster import cluster_rows, place_cards
 from swarmtui.console.drawing.ink import CHANGED, PLAIN, Span
 from swarmtui.console.drawing.log_boxes import CHANGE_MARK

@@ -1,7 +1,5 @@
 """Draws the caption above the picture: the scene's page or the challenge, and what the last move did."""
 
-from __future__ import annotations
-
 from swarmtui.console.drawing.caption import caption_frame, wrap_paragraph
 from swarmtui.console.drawing.ink import PLAIN, Line, Span
 from swarmtui.explain.explanation import join_names

@@ -1,7 +1,5 @@
 """The lab's keys. The bindings and the help page come from one table. The bottom row shows the usable keys."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Arranges the lab's screen like the console's: the header, the caption, the cards, the panes and the keys."""
 
-from __future__ import annotations
-
 from itertools import groupby
 
 from swarmtui.console.drawing.bars import Clause, header_row

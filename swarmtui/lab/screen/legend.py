@@ -1,7 +1,5 @@
 """Explains the lab's symbols, on the help page and in a pane of a large window."""
 
-from __future__ import annotations
-
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import CHANGED, PLAIN, term_ink
 from swarmtui.console.drawing.log_boxes import CHANGE_MARK

@@ -1,7 +1,5 @@
 """Draws the nodes' logs with the console's boxes, and their variables under the names of the paper's Figure 2."""
 
-from __future__ import annotations
-
 from collections import Counter
 from heapq import nlargest
 

@@ -1,7 +1,5 @@
 """Draws the delivered messages and those in flight as one sequence diagram, and the client's requests."""
 
-from __future__ import annotations
-
 import textwrap
 
 import attrs

@@ -1,7 +1,5 @@
 """The state of each node as the screen shows it, now and before the last change."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

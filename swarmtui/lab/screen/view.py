@@ -1,7 +1,5 @@
 """The input of the panes (`LabView`) and their output (`Block`)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

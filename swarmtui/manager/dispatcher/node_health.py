@@ -13,8 +13,6 @@ Silence counts only while the leader has a majority. Otherwise a leader that is 
 its own log, and those entries could commit when the quorum returns.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import ClassVar
 

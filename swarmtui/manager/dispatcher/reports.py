@@ -5,8 +5,6 @@ its statuses is stored or skipped. A status is skipped unless it comes from the 
 and REJECTED, and is newer than the stored one.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 import attrs

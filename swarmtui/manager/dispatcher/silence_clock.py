@@ -6,8 +6,6 @@ A heartbeat can also seem to be missing because this process was suspended or bu
 - All timeouts restart if a check runs much later than scheduled, or if the caller reports a suspension (`on_gap`).
 """
 
-from __future__ import annotations
-
 import attrs
 
 RECHECK_DELAY_S = 0.1

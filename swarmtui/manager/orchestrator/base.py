@@ -1,7 +1,5 @@
 """What all orchestrators share: which changes make them look at a service, and how their steps become a decision."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import ClassVar
 

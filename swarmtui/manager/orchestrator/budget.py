@@ -1,7 +1,5 @@
 """Limits a service's steps to what fits into one transaction. The rest is decided again once that is applied."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec import Struct, field

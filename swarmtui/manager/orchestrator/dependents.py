@@ -1,7 +1,5 @@
 """Restarts the services that depend on an updated one, as Compose does. Swarm has no dependencies."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from swarmtui.objects.dependencies import services_inheriting_mounts

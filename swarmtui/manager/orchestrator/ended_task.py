@@ -1,7 +1,5 @@
 """Says in an event why a slot's task is replaced, given up or stopped."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec import Struct

@@ -8,8 +8,6 @@ Unlike in swarmkit, a task that fails only the constraints of a newer spec is le
 or paused.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from swarmtui.manager.nodes import ENDED_TASKS_MAX, end_task

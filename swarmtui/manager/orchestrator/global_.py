@@ -9,8 +9,6 @@
 An Unknown node still gets a task, which waits in the scheduler until the node is Ready.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from swarmtui.manager.nodes import is_paused

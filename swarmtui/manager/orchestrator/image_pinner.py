@@ -1,7 +1,5 @@
 """Pins each service to the image ID that its containers run (`objects.image_pins`)."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 import attrs

@@ -9,8 +9,6 @@ Unlike in swarmkit, slots count from 1 and their history is pruned, as for any s
 also runs on nodes that join later, as Docker's manual promises.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Mapping
 from itertools import islice
 from typing import ClassVar

@@ -4,8 +4,6 @@ An update must tell a good version from a bad one, often without a health check.
 monitored or on trial, and whether a quick exit is a failure. The package's docstring defines those terms.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cached_property
 from typing import Protocol

@@ -7,8 +7,6 @@ rebalance follows the service's update config (order, parallelism, delay). It is
 node, or if the service is updated. All progress is derived from the store, so a new leader can continue.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 import attrs

@@ -13,8 +13,6 @@ cause. A slot also keeps the task that last ran its reusable container, because 
 remove the container.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import ClassVar
 

@@ -10,8 +10,6 @@ A task that has to wait is created with desired state READY: it is scheduled and
 - Its service's dependencies are met (`objects.dependencies`), by tasks whose nodes have reported to this leader.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from typing import ClassVar

@@ -7,8 +7,6 @@ have the most, preferring those that are not running and then the highest number
 not be restarted stays occupied until an update replaces the task.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Generator, Mapping
 from itertools import chain, count

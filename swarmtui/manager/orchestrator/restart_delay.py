@@ -11,8 +11,6 @@ Deliberate differences from swarmkit:
 - The delay after a failure is at least `FAILURE_DELAY_MIN_S`.
 """
 
-from __future__ import annotations
-
 from swarmtui.manager.tasks import consecutive_failures
 from swarmtui.objects.node_states import is_drained
 from swarmtui.objects.quantities import SECOND_NS

@@ -6,8 +6,6 @@ slot's ended and lost tasks in the same way; they differ in which slots should e
 A task is *runnable* until the leader tells it to stop, even if it has ended or its node is Down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterable
 from functools import cached_property
 

@@ -9,8 +9,6 @@ if the leader changes.
     was set back by more than CORRECTION_S     the old time was wrong, so the next run is planned again
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.objects.records import JobStatus

@@ -22,8 +22,6 @@ A service may have more replicas than fit on the nodes. If N slots had no node b
 without a node and the update still proceeds.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterable, Sequence
 

@@ -4,8 +4,6 @@
 whole service.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import attrs

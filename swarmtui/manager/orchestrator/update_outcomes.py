@@ -4,8 +4,6 @@ The first task with an outcome (`objects.slots.outcomes`) decides, so a slot cou
 a task was lost or stopped with its node, its replacement decides; if there is none, the slot has failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import attrs

@@ -3,8 +3,6 @@
 A slot is *busy* while it counts against `parallelism`: while its new task starts, and during the delay after that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

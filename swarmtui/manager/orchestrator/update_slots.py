@@ -10,8 +10,6 @@ outdated tasks, and a new one       LEFT_ALONE     none, until the spec changes 
   that has used up its restarts
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Sequence
 

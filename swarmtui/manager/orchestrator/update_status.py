@@ -3,8 +3,6 @@
 Each transition returns the service record to write. See `objects.updates` for the transitions that users cause.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.manager.orchestrator.slots import Slots

@@ -8,8 +8,6 @@ A temporary error, such as a lack of space or file descriptors, is retried until
 the disk as slow.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Awaitable, Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Tracks membership changes and leadership transfers until their outcome is known."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from swarmtui.raft.changes import Change

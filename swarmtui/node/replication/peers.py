@@ -8,8 +8,6 @@ The set of peers to dial changes as members join, leave and move. An open connec
 longer in that set, because the peer may know of a newer membership.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 
 import attrs

@@ -4,8 +4,6 @@ A *ticket* is the number by which the core's response is matched with a request.
 the core share one ticket, and the core confirms many tickets in one quorum round.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import trio

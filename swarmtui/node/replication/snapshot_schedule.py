@@ -7,8 +7,6 @@ minimum interval. If the user set `snapshot_every`, a snapshot is instead due af
 In both cases, a snapshot is due at once when the log has outgrown both LOG_BYTES_MAX and the last snapshot.
 """
 
-from __future__ import annotations
-
 import math
 
 from msgspec import Struct

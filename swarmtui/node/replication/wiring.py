@@ -1,7 +1,5 @@
 """The interface through which the Raft driver sends messages, disk writes and notifications."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 import attrs

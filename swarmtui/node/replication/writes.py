@@ -6,8 +6,6 @@ retried with the next leader. If the node that it was forwarded to no longer lea
 which retries. A write that was forwarded but not answered is *unknown*, and only its client may send it again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 
 import attrs

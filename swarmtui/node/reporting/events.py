@@ -3,8 +3,6 @@
 Events are numbered consecutively per node, so a reader that falls behind can tell how many it missed.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Collection

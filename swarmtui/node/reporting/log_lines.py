@@ -1,7 +1,5 @@
 """Formats this node's Raft log for display, one line per entry."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.objects.encoding.codec import MalformedObject

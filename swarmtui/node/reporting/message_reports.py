@@ -4,8 +4,6 @@ The sender gives each message that it reports a serial number, by which the rece
 At full speed, most messages repeat the one before. Such a heartbeat is reported only now and then, and its reply never.
 """
 
-from __future__ import annotations
-
 import itertools
 import time
 from collections.abc import AsyncIterator, Callable, Sequence

@@ -5,8 +5,6 @@ is saved for each step of an election, so that the election can be replayed; oth
 observer delays no other: it reads the event buffer at its own pace, and gets a `gap` event if it misses some.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator, Callable
 

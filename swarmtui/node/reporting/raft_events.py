@@ -1,7 +1,5 @@
 """Turns the Raft core's reports into events, replacing IDs with node names."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from swarmtui.node.reporting.events import Events

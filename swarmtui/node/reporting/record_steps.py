@@ -1,7 +1,5 @@
 """Builds the updates for a record watcher: the full state, coalesced changes, or every change in sequence."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import cast
 

@@ -1,7 +1,5 @@
 """Reports refused connections and Raft messages as rate-limited events."""
 
-from __future__ import annotations
-
 from typing import TypeVar
 
 import attrs

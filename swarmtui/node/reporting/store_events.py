@@ -6,8 +6,6 @@ A task's agent also reports when the task starts or ends, and needs no leader to
 events are held only in memory and either node may die. The leader's event says "recorded as" to tell them apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from swarmtui.node.reporting.events import Events

@@ -4,8 +4,6 @@ The words get into events and recordings. So they quote only the image and the c
 too, and never the value of a variable.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from typing import Any

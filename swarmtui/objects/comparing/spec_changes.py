@@ -3,8 +3,6 @@
 Changes to different variables or labels are compatible. Two different commands or replica counts conflict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from operator import attrgetter
 from typing import Any

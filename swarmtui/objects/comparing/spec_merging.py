@@ -1,7 +1,5 @@
 """Merges changes to a service's file with manual changes. Where both changed a key, the file wins."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """Finds credentials in a spec, by their names and by the syntax in which common programs take them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cache

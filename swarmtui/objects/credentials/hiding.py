@@ -1,7 +1,5 @@
 """Replaces credentials in a text or a command. The caller's `Placeholder` says what is shown in place of each."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Collection, Sequence

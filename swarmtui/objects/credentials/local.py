@@ -3,8 +3,6 @@
 Unlike on a swarm, other variables stay readable: a process inherits its shell's, which a traceback is full of.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping
 from functools import lru_cache

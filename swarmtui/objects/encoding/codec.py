@@ -9,8 +9,6 @@ Decoding is strict and never coerces types, because all replicas must read the s
 decoded again with a slower converter that reports the path of the error. `fast_converter` has the tuning.
 """
 
-from __future__ import annotations
-
 import base64
 import enum
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """Makes cattrs quicker to start and to run. Nothing here changes what is encoded; `codec` defines that."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache, lru_cache
 from typing import Any, TypeVar

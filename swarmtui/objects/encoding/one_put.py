@@ -4,8 +4,6 @@ Other transactions are encoded as maps (`codec`). The map form of a single Put i
 `codec.decode` turns the array back into a `Transaction`.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from swarmtui.objects.operations import Put, Transaction

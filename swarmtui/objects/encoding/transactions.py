@@ -4,8 +4,6 @@ Both use a msgpack array of encoded transactions with a fixed-size header. A for
 can therefore copy and concatenate them without decoding.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Sequence
 

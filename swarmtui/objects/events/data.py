@@ -17,8 +17,6 @@ declared here again. If you add a field to `NoteOperands`, add it to `RaftNote` 
 note, add it to `EventName`. mypy and `tests/objects/test_event_data.py` check that both sides agree.
 """
 
-from __future__ import annotations
-
 import enum
 from typing import Any, ClassVar, Protocol, Self
 

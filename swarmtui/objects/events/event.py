@@ -1,7 +1,5 @@
 """Defines the event record shared by logs, the console and `swarmtui events`."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping
 from typing import Any

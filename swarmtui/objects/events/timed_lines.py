@@ -1,7 +1,5 @@
 """Encodes a timestamped object as one JSON line of a journal or recording: `[1766620931.412,"Event",{…}]`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -21,8 +21,6 @@ To add a kind:
    what it does with its row. Test the fault's own effect in `tests/system/virtual/scenarios/`.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping
 

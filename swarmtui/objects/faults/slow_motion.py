@@ -5,8 +5,6 @@ slowed heartbeats could make another node time out. Timers and heartbeats theref
 in steps, so that no node's heartbeats are ever slowed more than any node's timers.
 """
 
-from __future__ import annotations
-
 import attrs
 
 PACE_MAX = 100

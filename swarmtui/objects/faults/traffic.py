@@ -5,8 +5,6 @@ fault also applies to tasks that start later. Traffic within one side, or with a
 The callers outside the cluster count as a service named OUTSIDE, which is on a side only if the fault names it.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Collection, Iterable
 from typing import Self

@@ -4,8 +4,6 @@ With only `PGHOST=localhost`, for example, the port is a library's default. Afte
 reaches the program that holds the old port.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 
 from swarmtui.objects.addresses import address_variable, slot_ports

@@ -4,8 +4,6 @@
 still had the old number would lead to another run of the project, and to its data.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 

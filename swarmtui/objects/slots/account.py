@@ -4,8 +4,6 @@ Everything that reports on a service starts here, so that no two reports disagre
 decided by the leader's own `restart_rule`. An account does not depend on the time.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Collection, Iterable, Mapping, Sequence
 

@@ -6,8 +6,6 @@ when no other task will come. Programs that keep exiting with 0, and tasks that 
 different messages.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 

@@ -4,8 +4,6 @@ A slot's history is short, so each task carries the count from before it (`Task.
 older releases carry none; their count begins at the oldest task that is left.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec import Struct

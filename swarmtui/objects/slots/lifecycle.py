@@ -1,7 +1,5 @@
 """Says where a task is in its life. Its observed state (`status.state`) and its desired state only ever increase."""
 
-from __future__ import annotations
-
 from swarmtui.objects.causes import was_evicted, was_lost_in_restart
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState

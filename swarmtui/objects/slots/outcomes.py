@@ -11,8 +11,6 @@ task has passed it. swarmkit uses the leader's clock instead, which keeps runnin
     is starting, or was lost or stopped                        pending
 """
 
-from __future__ import annotations
-
 import enum
 
 from swarmtui.objects.health import HEALTHY_AFTER_S, fails_health_check

@@ -22,8 +22,6 @@ Deliberate differences from swarmkit:
   keep a slot from ever using up its attempts.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterable
 

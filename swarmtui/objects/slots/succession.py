@@ -5,8 +5,6 @@ task keeps the slot, although the failed tasks are newer. It then comes after th
 outdated once that task has ended, and an update would replace it whatever the restart policy says.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from swarmtui.objects.matching import matches_spec

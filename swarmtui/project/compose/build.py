@@ -1,7 +1,5 @@
 """Parses the `build` of a service into the inputs of `docker build`."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Mapping

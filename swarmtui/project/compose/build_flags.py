@@ -1,7 +1,5 @@
 """Maps `build` keys to flags of `docker build`. To support a new key, add a row to the table."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any

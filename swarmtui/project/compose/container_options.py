@@ -1,7 +1,5 @@
 """Parses the container-only service keys: the table in `engine_keys`, image selection and lifecycle hooks."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Mapping

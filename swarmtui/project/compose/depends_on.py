@@ -1,7 +1,5 @@
 """Parses the `depends_on` of a service, checks it for unknown services and cycles, and applies what it implies."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """Parses the restart policy, placement and update settings under `deploy`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ A row has the key, its type (`engine_values`) and the field of the `containers/c
 keys and fields. Rows that share a field add to its list. The result is stored as `ContainerSpec.engine_options`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 

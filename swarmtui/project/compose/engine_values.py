@@ -3,8 +3,6 @@
 Each reader takes a plain value and returns JSON, or raises ValueError with the cause.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Callable, Collection

@@ -8,8 +8,6 @@
 Each becomes a `HealthConfig.test` whose first item names the kind of check.
 """
 
-from __future__ import annotations
-
 from typing import Any
 from urllib.parse import urlsplit
 

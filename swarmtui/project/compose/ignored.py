@@ -1,7 +1,5 @@
 """Builds the warnings for keys that are accepted but not applied, naming the service, keys and consequence."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 

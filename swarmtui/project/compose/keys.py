@@ -1,7 +1,5 @@
 """Lists the service keys that are supported, rejected or ignored."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from swarmtui.project.compose.container_options import CONTAINER_KEYS

@@ -1,7 +1,5 @@
 """Parses a service's mode, replica count and schedule, from a file or from options."""
 
-from __future__ import annotations
-
 from typing import Any, get_args
 
 import attrs

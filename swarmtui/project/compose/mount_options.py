@@ -1,7 +1,5 @@
 """Parses a mount's options: `:ro,z` in the short syntax, and `bind`, `volume`, `tmpfs` and `image` in the long one."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

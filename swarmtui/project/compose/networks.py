@@ -1,7 +1,5 @@
 """Parses a project's `networks` and the service keys that refer to networks or to other containers."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Callable, Mapping

@@ -6,8 +6,6 @@
 Ports from a Compose file first go through `normalize_ports`, which expands ranges and removes duplicates.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections import Counter

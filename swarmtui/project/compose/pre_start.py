@@ -4,8 +4,6 @@ A step that cannot be applied as it is written is no error, because Compose keep
 service's steps run then, since the later ones may rely on it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from swarmtui.objects.specs import Hook

@@ -1,7 +1,5 @@
 """Parses a service's limits and reservations, from `deploy.resources` or short keys such as `mem_limit`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

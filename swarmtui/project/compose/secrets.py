@@ -3,8 +3,6 @@
 Source files are not read here. They are read when `up` or `stack deploy` stores the values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 

@@ -3,8 +3,6 @@
 Every key of the Compose specification is either applied or reported as ignored. Any other key is an error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

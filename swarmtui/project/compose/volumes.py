@@ -1,7 +1,5 @@
 """Parses a service's `volumes` and `tmpfs`: "./data:/data:ro", "pgdata:/data", "/cache", or the long syntax."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import attrs

@@ -10,8 +10,6 @@
 A plain path is short for a restart rule: `develop.watch = ["src"]`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Writes a project as an equivalent `cluster.toml`."""
 
-from __future__ import annotations
-
 import shlex
 from collections import defaultdict
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Finds the values that Docker would read differently, because swarmtui loads the files by Compose's rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any

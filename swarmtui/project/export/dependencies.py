@@ -1,7 +1,5 @@
 """Reads `depends_on`, which a stack file cannot hold, so that a deploy can follow it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 
 from swarmtui.objects.specs import Dependency

@@ -4,8 +4,6 @@ Docker loads each file completely and then merges its own structures. So an env 
 `environment`, and an empty, false or zero value usually overrides nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from functools import reduce
 from typing import Any

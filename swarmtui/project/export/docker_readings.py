@@ -1,7 +1,5 @@
 """Reads values as `docker stack deploy` does, where that differs from the rest of swarmtui."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Gives a migration, which is a service that another needs to complete, the settings that it needs on a swarm."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from swarmtui.objects.migrations import MIGRATION_LABEL

@@ -1,7 +1,5 @@
 """Reads a mount of a stack file, which is a table or a string such as `data:/data:ro`."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

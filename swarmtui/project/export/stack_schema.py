@@ -3,8 +3,6 @@
 A shape is a dict of shapes ("*" matches any key), a list of one shape, or a function that reads a plain value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

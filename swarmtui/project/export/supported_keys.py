@@ -1,7 +1,5 @@
 """Restricts a service or a top-level definition to what `stack_schema` lists."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from swarmtui.parsing.located import Located

@@ -1,7 +1,5 @@
 """Finds the container restrictions that Docker Swarm cannot apply. Dropping one would widen a container's access."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any

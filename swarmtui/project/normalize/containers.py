@@ -1,7 +1,5 @@
 """Rewrites a Compose container's volumes and network aliases into `cluster.toml` form."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from swarmtui.objects.project_paths import volume_bind_source

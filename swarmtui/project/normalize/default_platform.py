@@ -1,7 +1,5 @@
 """Applies DOCKER_DEFAULT_PLATFORM, the platform of a container that names none."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from swarmtui.objects.states import Runtime

@@ -1,7 +1,5 @@
 """Preserves Compose values that `cluster.toml` would read differently: `{{ }}` and labels without a value."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Leaves out the services that only a Compose provider would create, such as a database in a cloud."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from swarmtui.parsing.located import Located

@@ -4,8 +4,6 @@ It selects the services by profile, collects the images to build, and writes out
 cluster.toml's: a service is not restarted, and the port `8000` is the one on which the program itself listens.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import Any

@@ -5,8 +5,6 @@ stale one. A write that is applied in part changes that total, although the hist
 An empty account is deleted, so that transfers also create and delete keys.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterable
 

@@ -6,8 +6,6 @@ nothing are removed as long as the violation remains. All writes stay, because r
 look wrong.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

@@ -4,8 +4,6 @@ All times come from one global clock. An operation with an unknown outcome has n
 after it began, or never. Refused operations are left out, so reading a refused value shows up as a violation.
 """
 
-from __future__ import annotations
-
 import enum
 import math
 

@@ -15,8 +15,6 @@ These optimizations do not change the result. An "open" write is one with an unk
 After STEPS_MAX steps the verdict is UNDECIDED.
 """
 
-from __future__ import annotations
-
 import enum
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

@@ -5,8 +5,6 @@
 - No client keeps waiting once the cluster has recovered and the others have released the lock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from itertools import pairwise
 

@@ -4,8 +4,6 @@ A version is the log index of a write, so it only increases, even across a delet
 unknown outcome stays unknown until a later response reveals it.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind

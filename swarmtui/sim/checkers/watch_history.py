@@ -8,8 +8,6 @@ The watcher lists the keys, watches from the version of that list, and applies e
 - When the watch has caught up, the copy has the current keys.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Mapping, Sequence
 

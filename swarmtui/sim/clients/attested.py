@@ -5,8 +5,6 @@ client falls back to an ordinary read, as `swarmtui.client` does. This module ha
 not change runs without quorum reads.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

@@ -6,8 +6,6 @@ an abandoned request has written its key, that key therefore blocks the lock for
 Expiry is left to the tests in tests/system/nemesis, because the simulated clocks drift by more than any lease allows.
 """
 
-from __future__ import annotations
-
 import random
 
 from swarmtui.client.locks.claim import ClaimState, LockClaim, LockKeys

@@ -6,8 +6,6 @@ Clients with a session resend an unanswered write as the same request. At the en
 linearizability, which also exposes a write that was applied twice.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from functools import partial

@@ -3,8 +3,6 @@
 A request that gets no answer in time is abandoned, and may still commit.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Sequence
 from typing import TypeVar

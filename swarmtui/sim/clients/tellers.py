@@ -4,8 +4,6 @@ A teller lists the accounts, checks their total, and writes a transfer. It needs
 whether a transfer is applied, refused or abandoned.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Sequence
 

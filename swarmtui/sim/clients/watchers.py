@@ -5,8 +5,6 @@ snapshots and short queues make it meet gaps. Watchers only read and have their 
 the course of a run.
 """
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from collections.abc import Iterable

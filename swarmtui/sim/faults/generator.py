@@ -1,7 +1,5 @@
 """Generates load and faults at the rates in the run's parameters."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from swarmtui.raft.inputs import LeaderLost

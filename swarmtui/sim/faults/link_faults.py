@@ -1,7 +1,5 @@
 """Injects network faults between simulated nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import combinations, permutations
 

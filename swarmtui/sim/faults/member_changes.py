@@ -5,8 +5,6 @@ module never requests a change that leaves too few members with an intact disk. 
 that the reachable members cannot support.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.raft.changes import (

@@ -1,7 +1,5 @@
 """Injects power, process and disk faults into simulated nodes."""
 
-from __future__ import annotations
-
 from swarmtui.raft.effects import Role
 from swarmtui.raft.inputs import LeaderLost, Tick, Unreachable
 from swarmtui.sim.faults.link_faults import RandomLinkFaults

@@ -5,8 +5,6 @@ leadership transfer, an election, and a leader that has not committed its first 
 trigger random faults, which happen at once or a few messages later.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterator
 

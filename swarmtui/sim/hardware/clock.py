@@ -1,7 +1,5 @@
 """A simulated node's monotonic clock, with its own offset and drift."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

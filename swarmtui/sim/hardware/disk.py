@@ -5,8 +5,6 @@ After one sync, the batch is durable and the node is told so. A crash loses the 
 current batch becomes durable without the node being told.
 """
 
-from __future__ import annotations
-
 import enum
 import hashlib
 import random

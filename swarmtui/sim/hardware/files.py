@@ -8,8 +8,6 @@ An "operation" is an item of a batch, such as a `Write`. A "step" is a single ca
 Faults are injected by counting steps.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import random

@@ -1,7 +1,5 @@
 """A simulated network that delays, drops, duplicates and reorders messages, and can be congested or partitioned."""
 
-from __future__ import annotations
-
 import random
 from collections import defaultdict
 

@@ -5,8 +5,6 @@ names in a directory. `lose_power` reverts to the durable state plus a random pa
 unsynced sectors, and a prefix of the unsynced name changes. All randomness comes from the caller.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Callable

@@ -4,8 +4,6 @@ No node is trusted. Commits are checked against the disks (openraft#1802). Votes
 against their sender's disk. The first node to apply an index defines the committed entry that all others must match.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Protocol
 

@@ -3,8 +3,6 @@
 Both keep a running checksum of all applied entries, so a wrong, missing or repeated entry always stays detectable.
 """
 
-from __future__ import annotations
-
 import hashlib
 import random
 import zlib

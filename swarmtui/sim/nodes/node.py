@@ -1,7 +1,5 @@
 """One simulated node: the real core, a simulated disk, a small state machine, and a clock of its own."""
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from collections.abc import Callable, Sequence

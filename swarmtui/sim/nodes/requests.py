@@ -3,8 +3,6 @@
 Acknowledged writes and confirmed reads are reported to the observer. A crash drops pending requests without a reply.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from functools import partial

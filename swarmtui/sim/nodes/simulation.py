@@ -1,7 +1,5 @@
 """The simulation core: one seed, an event queue in virtual time, the invariant checker and the trace."""
 
-from __future__ import annotations
-
 import heapq
 import random
 from collections import Counter, deque

@@ -1,7 +1,5 @@
 """The simulated nodes and their message delivery. Faults, clients and scheduling are built on this."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from swarmtui.raft.configuration import Configuration, Member, encode_configuration

@@ -5,8 +5,6 @@ arrives after a lost frame, so the session stays silent until one side times out
 agent remembers the term and index of the last assignment that it accepted.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Simulates job commands and clock changes, and checks the invariants of job runs."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import attrs

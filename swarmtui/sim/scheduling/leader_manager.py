@@ -1,7 +1,5 @@
 """Runs the real `Manager` on a simulated leader, over the simulated log and network."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Simulates an operator who scales, updates and rolls back services and drains nodes at random."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import attrs

@@ -1,7 +1,5 @@
 """Simulates task programs and records their actual behavior, which managers cannot see."""
 
-from __future__ import annotations
-
 import enum
 
 import attrs

@@ -5,8 +5,6 @@ node's record. When a record says worker, the node stops, its Raft member and lo
 elsewhere. A node that is promoted again returns as a new member with an empty disk.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Mapping, Sequence
 

@@ -10,8 +10,6 @@ After recovery, every service must run its desired number of current tasks on li
 `Parameters.updates` is checked by `update_verdicts` instead.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import partial
 

@@ -1,7 +1,5 @@
 """State shared by the simulated managers, agents and operator: phase, wall clock, IDs and program runs."""
 
-from __future__ import annotations
-
 from swarmtui.sim.nodes.testbed import Testbed
 from swarmtui.sim.scheduling.programs import Execution
 

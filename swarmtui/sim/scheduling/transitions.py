@@ -4,8 +4,6 @@ The table is swarmkit's, with two shortcuts. Orchestrators may create tasks as P
 agent reports only a task's latest state, so the store may skip states.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from swarmtui.objects.operations import Advance, Create, Remove, Transaction

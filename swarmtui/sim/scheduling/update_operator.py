@@ -3,8 +3,6 @@
 It deploys good and bad versions under every restart policy, and interrupts the updates with other commands.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 import attrs

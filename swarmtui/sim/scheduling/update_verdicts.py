@@ -8,8 +8,6 @@ Each verdict is compared with what the programs actually did (`programs.Executio
 - Once the faults are healed, every update has a verdict, and any service still set to a bad version is paused.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.manager.tasks import SlotKey, slot_key

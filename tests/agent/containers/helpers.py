@@ -1,7 +1,5 @@
 """Builds container tasks and their executor, and fakes an engine's volumes."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import zlib

@@ -1,7 +1,5 @@
 """No container starts while another is being reconnected. Virtual time."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from unittest.mock import Mock
 

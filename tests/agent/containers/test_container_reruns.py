@@ -1,7 +1,5 @@
 """A container that has finished is not started again, whatever happens to the connection to its real engine."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tasks as real containers, from the spec to the exit, with a private engine, a real launcher and shell scripts."""
 
-from __future__ import annotations
-
 import os
 import signal
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Create requests for engines that the tests do not run: recent ones, Docker Desktop, and those with SELinux."""
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Which mounts of other containers count as a second writer, with real directories and a real Git repository."""
 
-from __future__ import annotations
-
 import shutil
 import socket
 from collections.abc import Mapping

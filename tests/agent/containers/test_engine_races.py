@@ -1,7 +1,5 @@
 """Health checks and shared networks, with a fake engine whose objects hang or vanish at the worst moment."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import trio

@@ -1,7 +1,5 @@
 """Which mounts get a tmpfs over `.swarmtui/`, and where."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from unittest.mock import AsyncMock

@@ -1,7 +1,5 @@
 """A cluster uses Compose's name for a volume or network only if it is free, and never shares another cluster's."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """A container's `output` check reads the engine's stream, whose pieces can end anywhere."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.agent.containers.output_check import OutputCheck

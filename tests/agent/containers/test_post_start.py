@@ -1,7 +1,5 @@
 """While a `post_start` hook runs, its container is watched like any other. Uses a private engine."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path

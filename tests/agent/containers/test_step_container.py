@@ -1,7 +1,5 @@
 """A task's `pre_start` steps under failures, stops and outages. Uses a private engine."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Starts a shell command through the launcher."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

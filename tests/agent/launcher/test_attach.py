@@ -1,7 +1,5 @@
 """Attaching to a task, with a real launcher and a client that speaks its protocol."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -3,8 +3,6 @@
 The tests use real processes with a token among their arguments, by which survivors are found.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

@@ -3,8 +3,6 @@
 The tests run a node as a dedicated user with a low process limit, or patch system calls to fail.
 """
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -4,8 +4,6 @@ Other machines' cgroups are faked as directories. Even if a limit fails, no prog
 processes.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import AsyncIterator

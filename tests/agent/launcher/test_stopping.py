@@ -1,7 +1,5 @@
 """Stopping real processes. As in Docker, only the main process gets the stop signal, unless it dies of it."""
 
-from __future__ import annotations
-
 import shlex
 import signal
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Builds process tasks and their executor, and reads their output."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """Tasks as real processes, from the spec to the exit, with a real launcher and shell scripts."""
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Builds a node's environment for its tasks."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A task's credentials directory has the task certificate, and never the admin's."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

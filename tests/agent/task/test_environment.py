@@ -1,7 +1,5 @@
 """A task's environment and command line: precedence, templates, program lookup and error messages."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

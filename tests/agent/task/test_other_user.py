@@ -1,7 +1,5 @@
 """Running a task as another user, which requires root."""
 
-from __future__ import annotations
-
 import os
 import stat
 import subprocess

@@ -1,7 +1,5 @@
 """Storing and reading task output: no line is lost or repeated across rotations, and size and rate are bounded."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -1,7 +1,5 @@
 """Which port of the cluster's range a task gets."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest

@@ -1,7 +1,5 @@
 """The secret files of containers."""
 
-from __future__ import annotations
-
 import os
 import stat
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A task's secrets are requested until a leader responds, get their real paths, and are masked in its status."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Which task waits for which other task's volumes, with two nodes' claims in one directory."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Run the comparison. It takes about four minutes, or one with --quick. `--cell` selects single write loads."""
 
-from __future__ import annotations
-
 import argparse
 import datetime
 import os

@@ -1,7 +1,5 @@
 """The interface of a system under comparison."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Mapping
 from pathlib import Path

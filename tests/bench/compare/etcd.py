@@ -3,8 +3,6 @@
 The load is a Go program with etcd's own client (`tests/bench/etcd_load`), built here from Debian's packages.
 """
 
-from __future__ import annotations
-
 import datetime
 import ipaddress
 import os

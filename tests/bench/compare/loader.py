@@ -1,7 +1,5 @@
 """The protocol of the load generators, in Go and in Python: one JSON object per line."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

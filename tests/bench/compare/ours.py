@@ -1,7 +1,5 @@
 """swarmtui with three managers and its defaults: TLS, and fdatasync before every acknowledgement."""
 
-from __future__ import annotations
-
 import os
 import platform
 import shutil

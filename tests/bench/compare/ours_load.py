@@ -5,8 +5,6 @@ One task for each write in flight, `await cluster.kv.put(…)` in a loop, as an 
 thousand tasks would, it lets Python's garbage collector leave alone what was there at the start, and look less often.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import sys

@@ -4,8 +4,6 @@ The load is made inside the leader's process by callbacks, which spares it a cli
 `python -m tests.bench.compare.pysync SELF OTHER OTHER` is one member.
 """
 
-from __future__ import annotations
-
 import importlib.metadata
 import importlib.util
 import sys

@@ -1,7 +1,5 @@
 """Formats the measured runs as a table."""
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Iterable, Mapping, Sequence
 

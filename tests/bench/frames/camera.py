@@ -1,7 +1,5 @@
 """Records each frame that an application sends to its terminal."""
 
-from __future__ import annotations
-
 import itertools
 import time
 

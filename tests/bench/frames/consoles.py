@@ -1,7 +1,5 @@
 """Opens the console, a lesson or a replay on the virtual cluster, and records what a random user sees."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

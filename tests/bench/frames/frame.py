@@ -1,7 +1,5 @@
 """Defines a recorded frame of the console."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 Row = tuple[tuple[str, str], ...]  # runs of (text, style); neighbours have different styles

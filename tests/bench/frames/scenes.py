@@ -1,7 +1,5 @@
 """Plays the scenes of one seed for `console_frames`: `python -m tests.bench.frames.scenes SEED INPUTS RESULT`."""
 
-from __future__ import annotations
-
 import gc
 import pickle
 import sys

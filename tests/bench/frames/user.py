@@ -1,7 +1,5 @@
 """A user who presses keys, clicks and resizes the window at random."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Sequence

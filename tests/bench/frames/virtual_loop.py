@@ -1,7 +1,5 @@
 """Runs asyncio inside the virtual cluster's trio run, so that Textual shares its virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
 

@@ -1,7 +1,5 @@
 """Makes plans from specs and records, without a cluster."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest, Verb

@@ -1,7 +1,5 @@
 """As in Compose, a container keeps a mount that the files drop, if an anonymous volume would take its place."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

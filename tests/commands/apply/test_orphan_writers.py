@@ -1,7 +1,5 @@
 """A renamed service does not start on the data that its old self writes to."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """A service is an orphan only of the file that it came from."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed

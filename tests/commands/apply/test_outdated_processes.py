@@ -1,7 +1,5 @@
 """Which differences between two sets of inherited variables restart a process."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.agent.task.inheritance import InheritanceRecord, Inherited

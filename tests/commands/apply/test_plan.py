@@ -1,7 +1,5 @@
 """The plan of `up`, `run` and `stack deploy`. The expected results are the manual's rules."""
 
-from __future__ import annotations
-
 import random
 
 import attrs

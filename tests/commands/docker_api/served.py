@@ -1,7 +1,5 @@
 """A real cluster behind `swarmtui docker --serve`, with the docker command and the Docker SDK as its clients."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from contextlib import closing, contextmanager

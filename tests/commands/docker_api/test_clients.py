@@ -1,7 +1,5 @@
 """The docker command and the Docker SDK against three managers whose tasks are processes."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

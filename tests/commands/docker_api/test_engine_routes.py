@@ -1,7 +1,5 @@
 """Which requests reach the caller's engine, and whose volume a posted mount means."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 from types import SimpleNamespace

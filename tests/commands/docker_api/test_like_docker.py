@@ -1,7 +1,5 @@
 """The same steps against a real swarm and against swarmtui give the same results. Both run real containers."""
 
-from __future__ import annotations
-
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress

@@ -1,7 +1,5 @@
 """Removing and creating a network while the engine still has its bridge, and a network's JSON."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

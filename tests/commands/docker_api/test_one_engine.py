@@ -1,7 +1,5 @@
 """`swarmtui docker`, swarmtui's own commands and plain `docker` share one set of networks, volumes and containers."""
 
-from __future__ import annotations
-
 import json
 import os
 

@@ -1,7 +1,5 @@
 """The command line, Python and the Engine API refuse the same changes, on a real cluster with a real engine."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Bad requests get a quick error, and no failure ends the server. The clock is virtual."""
 
-from __future__ import annotations
-
 import json
 from contextlib import asynccontextmanager
 from functools import partial

@@ -1,7 +1,5 @@
 """Posted specs: what is refused, and what an update changes."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import attrs

@@ -1,7 +1,5 @@
 """Events across a change of manager, and logs for a client that reads slowly."""
 
-from __future__ import annotations
-
 import struct
 
 import trio

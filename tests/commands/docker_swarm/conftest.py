@@ -1,7 +1,5 @@
 """Fixtures that run command lines against the fake engine or a real one."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.commands.docker_swarm.shell import Shell

@@ -1,7 +1,5 @@
 """Runs `swarmtui --docker CONTEXT …` in this process, against the fake engine or a real one."""
 
-from __future__ import annotations
-
 import io
 import json
 from typing import NamedTuple

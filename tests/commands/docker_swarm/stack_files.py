@@ -1,7 +1,5 @@
 """Writes stack files, and deploys them to a fake swarm."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Which services a deploy must not send an empty login for."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.docker_swarm.deploy.images import may_have_login

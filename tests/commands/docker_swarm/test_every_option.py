@@ -4,8 +4,6 @@ Each command runs with and without each of its options. The fake engine accepts 
 runs see the same swarm. A new flag needs no entry here, unless it has an effect only on another command line.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import re

@@ -1,7 +1,5 @@
 """What the plan of a deploy says about a service that is already deployed."""
 
-from __future__ import annotations
-
 import base64
 from types import SimpleNamespace
 

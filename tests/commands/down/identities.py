@@ -1,7 +1,5 @@
 """Every way in which a project can differ from the one that its cluster runs."""
 
-from __future__ import annotations
-
 import itertools
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`down SERVICE` with processes. `tests/system/compose/test_commands.py` compares it with Compose."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.down.named_services import only_of_services

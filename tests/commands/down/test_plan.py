@@ -1,7 +1,5 @@
 """The plan of `down`, for every combination of its facts. The expected results are the manual's rules, restated."""
 
-from __future__ import annotations
-
 import itertools
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`down --volumes` lists what it deletes, and asks for confirmation in a terminal."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from unittest.mock import AsyncMock
 

@@ -1,7 +1,5 @@
 """`down --timeout` changes how long tasks may take to stop, and not what runs at the next `up`."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.operations import Advance

@@ -1,7 +1,5 @@
 """`down --volumes` spares the volumes of other engines, and anonymous ones that the command's files do not mount."""
 
-from __future__ import annotations
-
 import contextlib
 from types import SimpleNamespace
 

@@ -4,14 +4,13 @@ The search starts at a function and follows each call that is given its `argumen
 module constants, loops over them and the values that callers pass. A name that cannot be worked out is UNKNOWN.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import itertools
 import re
 import textwrap
-from collections.abc import Callable, Iterator
+from annotationlib import Format
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache, partial
 from importlib import import_module
 from typing import Any, NamedTuple
@@ -37,7 +36,7 @@ class Read(NamedTuple):
 def find_reads(function: Callable[..., Any], given: Bindings | None = None, path: tuple[Any, ...] = ()) -> set[Read]:
     given = dict(given or {})
     while isinstance(function, partial):
-        names = inspect.signature(function.func).parameters
+        names = _parameters(function.func)
         given |= {
             name: [value] for name, value in (*zip(names, function.args, strict=False), *function.keywords.items())
         }
@@ -51,6 +50,11 @@ def find_reads(function: Callable[..., Any], given: Bindings | None = None, path
     return set(_Function(function, given, (*path, function)).reads())
 
 
+def _parameters(function: Callable[..., Any]) -> Mapping[str, inspect.Parameter]:
+    # An annotation may have a name that only type checkers import.
+    return inspect.signature(function, annotation_format=Format.FORWARDREF).parameters
+
+
 @cache
 def _parse(code: Any) -> ast.AST:
     return ast.parse(textwrap.dedent(inspect.getsource(code)))
@@ -60,7 +64,7 @@ class _Function:
     def __init__(self, function: Any, given: Bindings, path: tuple[Any, ...]) -> None:
         self._name, self._tree, self._path = function.__qualname__, _parse(function.__code__), path
         self._constants = {**function.__globals__, **inspect.getclosurevars(function).nonlocals}
-        parameters = inspect.signature(function).parameters.values()
+        parameters = _parameters(function).values()
         self._locals = {one.name: [] if one.default is one.empty else [one.default] for one in parameters} | given
         if inspect.ismethod(function):
             self._constants["cls"] = function.__self__
@@ -99,7 +103,7 @@ class _Function:
         if not functions:
             yield Read(UNKNOWN, f"{self._name}: {ast.unparse(callee)}", False)
         for function in functions:
-            parameters = inspect.signature(function).parameters
+            parameters = _parameters(function)
             given = {name: self._values(value) for name, value in zip(parameters, values, strict=False)}
             named = {one.arg: self._values(one.value) for one in call.keywords if one.arg}
             for name, parameter in parameters.items():

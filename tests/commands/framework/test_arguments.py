@@ -1,7 +1,5 @@
 """A command reads only the arguments that it declares."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

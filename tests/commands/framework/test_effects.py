@@ -1,7 +1,5 @@
 """The predicted effect of a command on the quorum and on last replicas."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

@@ -1,7 +1,5 @@
 """Errors say in fields what they mean for a retry, and which part of them is advice."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A command line that a message repeats has no secrets, and a shell runs it either as it was typed or not at all."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 

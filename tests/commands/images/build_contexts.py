@@ -1,7 +1,5 @@
 """A build context with ignored files."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 FILES = {"a.log", "b.py", "src/a.log", "src/b.py", "src/deep/c.py"}

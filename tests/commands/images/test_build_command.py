@@ -1,7 +1,5 @@
 """The arguments and input of `docker build`, recorded by a fake docker command."""
 
-from __future__ import annotations
-
 import os
 import tarfile
 from pathlib import Path

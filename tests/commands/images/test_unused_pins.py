@@ -1,7 +1,5 @@
 """Which records `build` gives its new image to."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.commands.images.unused_pins import pin_updates

@@ -1,7 +1,5 @@
 """Who gets the logins in DOCKER_AUTH_CONFIG: the engine, the docker command, and `up` in place of a node."""
 
-from __future__ import annotations
-
 import base64
 import json
 import subprocess

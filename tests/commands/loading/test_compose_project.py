@@ -1,7 +1,5 @@
 """A Compose project's name, and which of its containers follow Compose's rules."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

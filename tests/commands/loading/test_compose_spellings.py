@@ -1,7 +1,5 @@
 """Names and values that Compose spells differently from Docker Swarm."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Which files a cluster keeps, and how it switches back to the directory's default files."""
 
-from __future__ import annotations
-
 import re
 
 import attrs

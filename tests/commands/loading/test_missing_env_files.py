@@ -1,7 +1,5 @@
 """As in Compose, a missing `env_file` fails only a command that needs that service's variables."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed

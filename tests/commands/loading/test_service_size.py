@@ -1,7 +1,5 @@
 """`config` refuses a service exactly if `up` could not store it."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed

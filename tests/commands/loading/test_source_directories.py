@@ -1,7 +1,5 @@
 """A secret or config whose `file` is a directory is mounted into containers."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.commands.loading.cluster_files import Choice, read_project_files

@@ -1,7 +1,5 @@
 """`logs -f` prints the past output of several tasks in time order, and then their live output."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import nullcontext
 from functools import partial

@@ -1,7 +1,5 @@
 """`logs --latest` shows only the newest task of each slot that has started."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

@@ -1,7 +1,5 @@
 """`run_program` passes on the program's exit code and leaves none of its processes behind."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

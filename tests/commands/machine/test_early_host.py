@@ -1,7 +1,5 @@
 """A host that starts before its directory is known: it serves the directory that it is given, or leaves nothing."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

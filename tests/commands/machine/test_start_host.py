@@ -1,7 +1,5 @@
 """What `up` says when the host cannot start."""
 
-from __future__ import annotations
-
 import errno
 import os
 

@@ -1,7 +1,5 @@
 """`up` and `run` refuse a process that would not reach the service that it names, and their advice works."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """How `status`, `ps` and `heal` show paused tasks, other faults and a pre-vote."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

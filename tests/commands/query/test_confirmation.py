@@ -1,7 +1,5 @@
 """When a command asks for confirmation, and what happens if the user declines."""
 
-from __future__ import annotations
-
 import os
 import pty
 import select

@@ -1,7 +1,5 @@
 """The Engine API's JSON for each kind of object, whose field names scripts rely on."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

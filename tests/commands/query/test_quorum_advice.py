@@ -1,7 +1,5 @@
 """The advice for restoring a quorum, for each way of losing managers."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.query.quorum_advice import quorum_advice

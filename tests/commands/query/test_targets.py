@@ -1,7 +1,5 @@
 """Resolving arguments to nodes, services and tasks."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

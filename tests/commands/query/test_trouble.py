@@ -1,7 +1,5 @@
 """How `up`, `status` and the listings report services that crash, cannot bind a port or fit on no node."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Which services get a changed secret or config, and which file a restart reads it from."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

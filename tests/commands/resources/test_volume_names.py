@@ -1,7 +1,5 @@
 """A process's volume has one directory, which must not get the data of two names."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed

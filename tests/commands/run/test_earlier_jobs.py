@@ -1,7 +1,5 @@
 """Which jobs `run` executes first, and which of their failures stop it."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

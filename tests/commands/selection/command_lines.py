@@ -1,7 +1,5 @@
 """A valid command line for each command."""
 
-from __future__ import annotations
-
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.commands.selection.scopes import SCOPES, Scope
 

@@ -1,7 +1,5 @@
 """Fixtures that run the real CLI on cluster directories, up to the point where it would use a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

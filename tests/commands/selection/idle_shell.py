@@ -1,7 +1,5 @@
 """Runs the real CLI on cluster directories, up to the point where it would use a cluster."""
 
-from __future__ import annotations
-
 import io
 import shlex
 import sys

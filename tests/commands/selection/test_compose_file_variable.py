@@ -1,7 +1,5 @@
 """`COMPOSE_FILE`, set in the shell or in `.env`, selects a project's files."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed

@@ -1,7 +1,5 @@
 """Project files of other users are not trusted, because their commands would run as the user who runs `up`."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

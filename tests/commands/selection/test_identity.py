@@ -1,7 +1,5 @@
 """One identity: the real command line, over every way of naming a project and every history of its directory."""
 
-from __future__ import annotations
-
 import itertools
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Selecting the project and cluster by directory, option and variable."""
 
-from __future__ import annotations
-
 import os
 import shutil
 

@@ -1,7 +1,5 @@
 """Every command follows its scope in a nested project, with an untrusted cluster and in a deleted directory."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.framework.command import Needs, Risk

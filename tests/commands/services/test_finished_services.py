@@ -1,7 +1,5 @@
 """Without names, `start` and `restart` do not run a finished service of another profile again, and `rm` keeps it."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """Which files, variables and profiles `stack deploy` and `stack config` use."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.records import Service

@@ -1,7 +1,5 @@
 """Commands do not apply a project's files to a temporary cluster, because they lead to the development cluster."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

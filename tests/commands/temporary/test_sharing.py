@@ -1,7 +1,5 @@
 """Which shared ports refuse a test, and which lines the refusal offers for a database."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

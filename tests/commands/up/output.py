@@ -1,7 +1,5 @@
 """Reads the texts that a command has shown."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.output import Failure, Line, Note
 
 

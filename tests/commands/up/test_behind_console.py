@@ -1,7 +1,5 @@
 """What the console says of an `up` that has failed behind it."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.output import CollectedOutput, Failure, Line, Note
 from swarmtui.commands.framework.up_behind_console import RestOfUp

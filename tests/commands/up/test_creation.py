@@ -1,7 +1,5 @@
 """What `up` reports when it creates or restores a cluster, or finds that another `up` has just created it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """How a project file is compared with the cluster's nodes."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.up.differences import describe_node_differences

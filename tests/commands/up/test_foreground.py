@@ -1,7 +1,5 @@
 """`up --foreground` and `up --exit-code-from`: how task exits are reported, and the command's own exit code."""
 
-from __future__ import annotations
-
 import signal
 
 import attrs

@@ -1,7 +1,5 @@
 """The plans of `up` and `run`, for every combination of their facts. The expected results are the manual's rules."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 

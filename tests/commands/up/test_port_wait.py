@@ -1,7 +1,5 @@
 """Which ports `up` and `wait_healthy` wait for. The virtual cluster tests the waits themselves."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 import trio

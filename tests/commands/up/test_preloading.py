@@ -1,7 +1,5 @@
 """`up` builds all codecs in advance only while it has to wait for a new host."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 from swarmtui.wire import codec

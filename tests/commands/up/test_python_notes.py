@@ -1,7 +1,5 @@
 """`up` warns when the project's virtual environment is not activated."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.up.hints import inactive_venv_note

@@ -1,7 +1,5 @@
 """The line that `up` shows for a service whose task has just exited."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

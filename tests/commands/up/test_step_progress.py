@@ -1,7 +1,5 @@
 """What `up` does about `pre_start` steps: it pulls their images, names the running one, and waits for it."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 import trio

@@ -1,7 +1,5 @@
 """`up`, `down` and `ls`: which cluster they select, what they create or change, and how they report failures."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -1,7 +1,5 @@
 """How long `up`, `start` and `stack deploy` wait for slow services, and what they exit with."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """`up` in a classroom: the slow timing profile, and many users on one server."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed

@@ -1,7 +1,5 @@
 """`up` and `console` on a terminal: when the console opens, and when it does not."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """`cp` copies to each process replica's working directory, and to each path once."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

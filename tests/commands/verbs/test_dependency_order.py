@@ -1,7 +1,5 @@
 """Services start after their dependencies and stop before them, in whatever order they are named."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.framework.output import Note

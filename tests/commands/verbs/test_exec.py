@@ -1,7 +1,5 @@
 """`exec` and `attach`: choosing the task, the program's environment, and exit codes."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from types import SimpleNamespace

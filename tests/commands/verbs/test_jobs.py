@@ -1,7 +1,5 @@
 """Jobs and other services that run to completion."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import attrs

@@ -1,7 +1,5 @@
 """The `kv` commands: binary values, versions and compare-and-swap."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.client import KeyChange

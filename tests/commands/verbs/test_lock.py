@@ -1,7 +1,5 @@
 """`lock NAME -- COMMAND…`: its options, the command's environment, and the exit code."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 from types import SimpleNamespace
 

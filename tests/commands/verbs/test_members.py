@@ -1,7 +1,5 @@
 """`node promote | demote | rm` and `swarm join | leave`: Docker's messages, and the advice in each refusal."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.client.errors import NoLeader, NoQuorum, Refused, Unknown

@@ -1,7 +1,5 @@
 """The `node` commands, `status` and `ps`."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

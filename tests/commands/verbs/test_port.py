@@ -1,7 +1,5 @@
 """The ports that `port`, `ps` and `service ls` show."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage

@@ -1,7 +1,5 @@
 """Each power command and `cluster.host.power` do the same from the same state."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, get_args
 

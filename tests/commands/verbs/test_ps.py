@@ -1,7 +1,5 @@
 """`ps` has the fields and filters that scripts written for Compose use."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """`service rebalance` and `drain --order start-first`, on a cluster whose leader never moves a task."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed

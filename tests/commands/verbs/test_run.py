@@ -1,7 +1,5 @@
 """`run` starts a program in the environment of a service's tasks."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from pathlib import Path

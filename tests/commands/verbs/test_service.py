@@ -1,7 +1,5 @@
 """The `service` commands, against the fake cluster."""
 
-from __future__ import annotations
-
 import errno
 
 import attrs

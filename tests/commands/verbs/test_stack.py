@@ -1,7 +1,5 @@
 """`stack deploy`, `ls`, `ps`, `services` and `rm` against the real store."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.client.secrets import Values

@@ -1,7 +1,5 @@
 """`stats` shows the resource usage of running tasks under Docker's field names."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """The commands that read from nodes directly: `logs`, `events` and `raft`."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 from types import SimpleNamespace

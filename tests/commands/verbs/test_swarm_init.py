@@ -1,7 +1,5 @@
 """`swarm init --force-new-cluster`: choosing the survivor, the refusals, the preview and the confirmation."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 import attrs

@@ -1,7 +1,5 @@
 """`service update` and `service rollback`: the update policies, and waiting for the result."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import attrs

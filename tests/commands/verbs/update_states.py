@@ -1,7 +1,5 @@
 """Puts a fake cluster's service into a state of its update."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.objects.operations import Update

@@ -1,7 +1,5 @@
 """Which exit ends `up --exit-code-from`."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

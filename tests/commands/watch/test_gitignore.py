@@ -1,7 +1,5 @@
 """Compares our `.gitignore` matching with `git check-ignore`."""
 
-from __future__ import annotations
-
 import os
 import random
 import shutil

@@ -1,7 +1,5 @@
 """`watch --no-up` on a real cluster that another command starts."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

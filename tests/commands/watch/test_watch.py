@@ -1,7 +1,5 @@
 """Which file change makes `watch` restart which service. The files are real and the cluster is a fake."""
 
-from __future__ import annotations
-
 import io
 import tarfile
 from pathlib import Path, PurePosixPath

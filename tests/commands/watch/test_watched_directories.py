@@ -1,7 +1,5 @@
 """Which directories `watch` enters and how it follows their changes, with each kind of watcher."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Writes files, and waits until a watcher reports them."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path

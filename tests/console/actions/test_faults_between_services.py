@@ -1,7 +1,5 @@
 """Network faults between services and tasks: the key, the marks and the warnings."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests the prediction of a command's effect, which keys and typed commands share."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import attrs

@@ -1,7 +1,5 @@
 """A write that has to wait for a leader shows a notification immediately."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

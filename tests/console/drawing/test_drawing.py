@@ -1,7 +1,5 @@
 """The pure drawing functions, compared as text."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

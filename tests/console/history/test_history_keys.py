@@ -1,7 +1,5 @@
 """Tests the history keys."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.console.modals.confirm import Confirm

@@ -1,7 +1,5 @@
 """Recordings reproduce the console's pictures, survive truncation and contain no secrets."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import itertools

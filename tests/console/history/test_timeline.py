@@ -1,7 +1,5 @@
 """For any stream of observations, seeking to a moment gives the same state as folding from the start."""
 
-from __future__ import annotations
-
 import math
 
 import attrs

@@ -1,7 +1,5 @@
 """Clicks on column titles and on the key bar, quickly repeated keys, and the colours of a program's output."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

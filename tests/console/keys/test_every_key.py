@@ -1,7 +1,5 @@
 """Tests every key through the real application on a scripted cluster."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

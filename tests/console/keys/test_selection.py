@@ -1,7 +1,5 @@
 """A key acts on the visible selection or on nothing, never on another object."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """On a real cluster, the console's counts are those of a real client: live, in a recording and from the journals."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 import urllib.request

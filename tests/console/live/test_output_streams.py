@@ -1,7 +1,5 @@
 """The console shows each output line once, however the node divides the lines into responses."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """Tests the console on a real cluster, both headless and on a terminal."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import pty

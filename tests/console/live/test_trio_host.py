@@ -1,7 +1,5 @@
 """Tests trio as a guest on asyncio: calls, errors and shutdown."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The banner's reasons, the summary of a drain, and `e`, on the scripted cluster."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -3,8 +3,6 @@
 SWARMTUI_ONLOOKER_SEEDS sets the number of seeds, and SWARMTUI_ONLOOKER_SEED the first one.
 """
 
-from __future__ import annotations
-
 import os
 import random
 

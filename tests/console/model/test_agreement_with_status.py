@@ -1,7 +1,5 @@
 """The console reports the same trouble as `status`, and a recording opens on what the console showed."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """Example-based tests of the log cache, role histories, the event and output buffers, and the observation buffer."""
 
-from __future__ import annotations
-
 from swarmtui.console.feed import BUFFERED_MAX, Buffer
 from swarmtui.console.model.event_buffer import EVENTS_MAX, EventBuffer, filter_events
 from swarmtui.console.model.fold import Model

@@ -1,7 +1,5 @@
 """Tests the pictures that the model builds from observations."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

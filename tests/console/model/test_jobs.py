@@ -1,7 +1,5 @@
 """Tests how the console shows jobs, using records from the real manager."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.console.panes.bars.badge import health_badge

@@ -1,7 +1,5 @@
 """Regression tests for states that the console must not misreport."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

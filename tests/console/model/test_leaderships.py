@@ -1,7 +1,5 @@
 """Tests the record of leaders, by which an incident is measured even if it is reported late."""
 
-from __future__ import annotations
-
 from swarmtui.console.model.leaderships import LEADERSHIPS_MAX, Leaderships
 from swarmtui.console.model.observations import HostSeen, NodeLost
 

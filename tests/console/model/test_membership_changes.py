@@ -1,7 +1,5 @@
 """Tests nodes that join, leave and change their role while the console is open."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.model.fold import Model

@@ -1,7 +1,5 @@
 """Property tests: random faults cause no exception and no inconsistent picture."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The record book keeps the newest state when it is fed by managers that lag by different amounts."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

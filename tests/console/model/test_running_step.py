@@ -1,7 +1,5 @@
 """The console says which `pre_start` step a service runs."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.panes.services.program_list import state_text

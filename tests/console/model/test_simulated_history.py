@@ -1,7 +1,5 @@
 """In simulated runs with late and reordered reports, the console tells only what happened, and tells it once."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The model says which task moved from which node to which, and why."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.console.model.task_moves import MOVE_SHOWN_S, MoveReason

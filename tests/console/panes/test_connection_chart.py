@@ -1,7 +1,5 @@
 """The chart and "What happened" show what the users of a published port saw."""
 
-from __future__ import annotations
-
 import asyncio
 
 import attrs

@@ -1,7 +1,5 @@
 """The most important information stays visible when the screen is too small for all of it."""
 
-from __future__ import annotations
-
 import re
 
 import attrs

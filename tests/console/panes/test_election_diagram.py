@@ -1,7 +1,5 @@
 """The diagram of a real election shows what the nodes reported, and nothing else."""
 
-from __future__ import annotations
-
 import asyncio
 
 import attrs

@@ -1,7 +1,5 @@
 """Regression tests for small screens, long texts and stale displays."""
 
-from __future__ import annotations
-
 import asyncio
 
 import attrs

@@ -1,7 +1,5 @@
 """`--share` from the command line to Chromium. Screenshots are left in each test's temporary directory."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

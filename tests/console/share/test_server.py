@@ -1,7 +1,5 @@
 """The server of `--share`, over real sockets on loopback."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import ExitStack, suppress
 from urllib.parse import urlsplit

@@ -1,7 +1,5 @@
 """Reads the address of a shared screen."""
 
-from __future__ import annotations
-
 import re
 
 from tests.console.support.real_terminal import RealTerminal

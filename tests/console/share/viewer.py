@@ -1,7 +1,5 @@
 """A viewer without a browser."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import closing, contextmanager

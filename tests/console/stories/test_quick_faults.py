@@ -1,7 +1,5 @@
 """Stories stay true if a fault or a repair follows the one before it within a moment."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

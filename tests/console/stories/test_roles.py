@@ -1,7 +1,5 @@
 """A replay's cards and header show the roles that its steps tell, in whichever order the nodes stamp their reports."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

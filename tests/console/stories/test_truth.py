@@ -1,7 +1,5 @@
 """Under random commands and faults, every story is true, and `I` and `i` never play an older one."""
 
-from __future__ import annotations
-
 import contextlib
 import random
 import re

@@ -1,7 +1,5 @@
 """Stories stay true if a fault halts the leader after a write, but before it has reported that write."""
 
-from __future__ import annotations
-
 import time
 
 import attrs

@@ -4,8 +4,6 @@ Its clock advances only in `step` and during simulated failovers. It obeys two r
 a log, and committed entries never change.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

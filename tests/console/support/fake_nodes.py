@@ -1,7 +1,5 @@
 """The nodes of the scripted cluster: their state, and the observations that describe it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

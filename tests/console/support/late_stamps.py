@@ -1,7 +1,5 @@
 """Stamps each node's events late, as a busy machine does, and checks that no step acts on a message before it came."""
 
-from __future__ import annotations
-
 import math
 import random
 import re

@@ -1,7 +1,5 @@
 """The console on a real cluster, without a terminal."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """Builds the logs that managers report."""
 
-from __future__ import annotations
-
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.wire.node_calls import LogLine, LogLines
 

@@ -1,7 +1,5 @@
 """Writes the managers' reports of their messages by hand, and draws the live diagram from them."""
 
-from __future__ import annotations
-
 import itertools
 
 import attrs

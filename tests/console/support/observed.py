@@ -1,7 +1,5 @@
 """A scripted cluster with the console's model, and without its screen."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from swarmtui.console.model.fold import Model

@@ -7,8 +7,6 @@ The simulator's true state is sampled fifty times a second. A claim in the pictu
 reporting delay, but must have been true within that time. "Unknown" is always accepted.
 """
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Parses the text of one console frame and finds statements that Raft rules out in any cluster state."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Runs swarmtui on a pseudo-terminal and emulates its screen."""
 
-from __future__ import annotations
-
 import os
 import pty
 import select

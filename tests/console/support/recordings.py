@@ -1,7 +1,5 @@
 """Makes and loads recordings."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 

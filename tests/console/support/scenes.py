@@ -1,7 +1,5 @@
 """Scenes that prepare the scripted cluster for a picture. Each is called as `scene(app, cluster, pilot)`."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

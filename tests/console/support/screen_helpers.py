@@ -1,7 +1,5 @@
 """Reads and clicks what the console has drawn."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import Line

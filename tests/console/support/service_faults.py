@@ -1,7 +1,5 @@
 """Injects network faults between a scripted cluster's services."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.host.faults import FaultTable

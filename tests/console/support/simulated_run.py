@@ -4,8 +4,6 @@ The fault table and its events are the host's own. Each stream (a node, the host
 keeps its order but is delayed on its own, sometimes by seconds, so the streams overtake each other.
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 

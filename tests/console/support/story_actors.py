@@ -1,7 +1,5 @@
 """Checks that a step agrees with the faults that its cards show: who can act, and which messages can arrive."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

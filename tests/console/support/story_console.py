@@ -1,7 +1,5 @@
 """A console on the virtual cluster that also keeps what stories need: the logs, the history and its own changes."""
 
-from __future__ import annotations
-
 import shlex
 import time
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """Checks that each step's cards and header agree with what the sentences so far have told of roles and terms."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple

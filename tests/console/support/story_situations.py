@@ -1,7 +1,5 @@
 """Recognises the rare situations for which a seed was chosen, so that a seed that no longer produces one fails."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 

@@ -3,8 +3,6 @@
 The truth is taken from the inputs and effects of each Raft core and from the processes, which no console sees.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import time

@@ -1,7 +1,5 @@
 """Checks that stories tell the turning points that the virtual cluster went through, and agree with their cards."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Tests that `raft_rules` detects each kind of false statement in text that the console really draws."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.console.view import View

@@ -1,7 +1,5 @@
 """Builds streams of observations, and the timelines and states that they give."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Feeds the console's model from the virtual cluster, through the console's real connection."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """An application on a real terminal survives stray bytes, and restores the terminal before an error is reported."""
 
-from __future__ import annotations
-
 import os
 import pty
 import select

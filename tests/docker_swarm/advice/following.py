@@ -1,7 +1,5 @@
 """An operator who runs the commands that swarmtui prints, in a shell and exactly as they are printed."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """What is predicted about writes while links are cut, compared with what the Raft core does in the simulator."""
 
-from __future__ import annotations
-
 from itertools import combinations, permutations
 
 import pytest

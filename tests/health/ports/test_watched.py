@@ -1,7 +1,5 @@
 """Which of the project's ports may lead to another program."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

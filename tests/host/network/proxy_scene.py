@@ -1,7 +1,5 @@
 """Programs that talk through the host's proxy."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -1,7 +1,5 @@
 """A fault begins and ends after the connections that were opened before, even if the host has not accepted them yet."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import AsyncIterator
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """A client observes the same under our faults as under the kernel's, except for `kernel_differences.yaml`."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

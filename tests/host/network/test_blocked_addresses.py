@@ -1,7 +1,5 @@
 """The addresses that containers block as containers and cuts come and go, with a fake engine and virtual time."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """Which faults between processes are refused, and which gaps the others have."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.host.network.coverage import Coverage

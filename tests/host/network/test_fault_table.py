@@ -1,7 +1,5 @@
 """Faults between services in the fault table, and how faults between nodes apply to tasks."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.host.faults import FaultTable, InvalidFault

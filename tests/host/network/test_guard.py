@@ -1,7 +1,5 @@
 """Which callers count as tasks of a temporary cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.datadir.markers.own_ports import OwnPort

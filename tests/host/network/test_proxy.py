@@ -4,8 +4,6 @@ The callers are real processes, found with `sock_diag` and with psutil. The test
 acts as the caller from outside the cluster.
 """
 
-from __future__ import annotations
-
 import math
 import socket
 import sys

@@ -1,7 +1,5 @@
 """The relay holds and delays a connection's bytes, and loses none. Its two connections are real, on loopback."""
 
-from __future__ import annotations
-
 import hashlib
 import math
 import os

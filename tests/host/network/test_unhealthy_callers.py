@@ -1,7 +1,5 @@
 """Tasks that need each other to become healthy get their connections, and other callers still wait for health."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 import trio

@@ -1,7 +1,5 @@
 """After an injected kill, new connections fail at once. Crashes, updates and restarts still hold them."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Containers reach processes. 127.0.0.2/31 stands in for the bridge and its network, so nothing leaves loopback."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from types import SimpleNamespace

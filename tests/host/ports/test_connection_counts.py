@@ -1,7 +1,5 @@
 """The host counts what became of each connection to a published port, as its client saw it."""
 
-from __future__ import annotations
-
 import socket
 import struct
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """Connections to a published port reach a running task, whatever happens to the other tasks."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 

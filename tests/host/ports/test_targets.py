@@ -1,7 +1,5 @@
 """Which tasks get the connections of a published port, and at which of their ports."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """A cluster is created atomically and only once, and a manager's directory is never recreated."""
 
-from __future__ import annotations
-
 import errno
 import os
 import random

@@ -1,7 +1,5 @@
 """`force_new_cluster` keeps one manager's data, and the managers that it removes can no longer start."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A backup becomes a new cluster with the same services and keys, new IDs, and higher versions."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

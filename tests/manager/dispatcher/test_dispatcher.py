@@ -1,7 +1,5 @@
 """The dispatcher: sessions, assignments, status reports and heartbeat timeouts."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.manager.dispatcher.dispatcher import ConfirmLeadership, Effect, SendToAgent

@@ -1,7 +1,5 @@
 """An old task that has outlasted a failed start-first update ends as if that update had never been tried."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

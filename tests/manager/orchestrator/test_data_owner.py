@@ -1,7 +1,5 @@
 """The leader tells each task whether it has to wait for the tasks before it to leave its volumes."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.specs import UpdateConfig

@@ -1,7 +1,5 @@
 """The restart delays of a task that keeps crashing."""
 
-from __future__ import annotations
-
 import itertools
 
 import attrs

@@ -1,7 +1,5 @@
 """Tasks wait for their dependencies, and no longer."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """An agent's report of how a task ended wins against a concurrent decision of the leader."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.manager.nodes import Orphaner

@@ -1,7 +1,5 @@
 """A change of a node evicts tasks, but a change of their service is left to its update."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.specs import UpdateConfig

@@ -1,7 +1,5 @@
 """An update that a failed `pre_start` step has paused keeps its old tasks until the step succeeds."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

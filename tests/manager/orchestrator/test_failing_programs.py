@@ -1,7 +1,5 @@
 """What the orchestrators do when a program fails, exits with 0, or is slow to report."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """Global services and updates."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

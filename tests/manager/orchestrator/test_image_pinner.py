@@ -1,7 +1,5 @@
 """The leader stores the image that a service's containers run, and gives it to later tasks."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.objects.image_pins import has_unused_pin, with_unused_pin

@@ -1,7 +1,5 @@
 """Jobs and schedules: each slot succeeds once per run, across leader changes and clock jumps."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

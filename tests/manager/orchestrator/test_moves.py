@@ -1,7 +1,5 @@
 """A start-first drain keeps a task running in every slot, and a rebalance makes exactly the planned moves."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 from hypothesis import given, settings

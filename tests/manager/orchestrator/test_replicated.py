@@ -1,7 +1,5 @@
 """Replicated services: scale, slots, restarts, node death, drain and pause, by the rules of swarm mode."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.matching import with_slots_revived

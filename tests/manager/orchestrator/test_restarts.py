@@ -1,7 +1,5 @@
 """A restart is not an update, and an update's outcome survives a restart, a stop and a scale to 0."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import attrs

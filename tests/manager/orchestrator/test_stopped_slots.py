@@ -1,7 +1,5 @@
 """Volumes belong to a slot, so stopping and starting a service must not renumber its slots."""
 
-from __future__ import annotations
-
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service
 from swarmtui.objects.updates import apply_start, apply_stop

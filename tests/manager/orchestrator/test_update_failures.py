@@ -1,7 +1,5 @@
 """An update whose new version fails pauses, rolls back or continues, in the same way under every leader."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import attrs

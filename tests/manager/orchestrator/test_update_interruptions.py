@@ -1,7 +1,5 @@
 """An update reaches the same verdict whatever happens to its node, the leader or the cluster meanwhile."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import attrs

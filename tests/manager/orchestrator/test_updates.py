@@ -5,8 +5,6 @@ failures, every transaction also respects `parallelism` and `delay`, and start-f
 its successor runs.
 """
 
-from __future__ import annotations
-
 import os
 
 import attrs

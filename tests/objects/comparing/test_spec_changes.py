@@ -1,7 +1,5 @@
 """Which concurrent changes to one spec conflict."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from types import MappingProxyType
 

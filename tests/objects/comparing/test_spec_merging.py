@@ -1,7 +1,5 @@
 """Merging a file's changes with manual ones: both are kept, and the file wins a conflict."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 from hypothesis import given

@@ -1,7 +1,5 @@
 """The codec: objects survive a round trip, and malformed data is rejected with a clear message."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """Encoding and decoding bundles of transactions and log entries."""
 
-from __future__ import annotations
-
 import struct
 
 import pytest

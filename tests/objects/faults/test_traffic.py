@@ -1,7 +1,5 @@
 """Which traffic between two tasks a set of faults cuts or delays."""
 
-from __future__ import annotations
-
 from swarmtui.objects.faults.traffic import (
     OUTSIDE,
     Conditions,

@@ -1,7 +1,5 @@
 """Builds the tasks of the service `web`, as its leader would have left them."""
 
-from __future__ import annotations
-
 import itertools
 
 import attrs

@@ -1,7 +1,5 @@
 """What the account of a slot says serves in it, and whether another task will come."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.slots.account import Outlook, account_for_slots

@@ -1,7 +1,5 @@
 """When a service starts and stops counting as crashing."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import attrs

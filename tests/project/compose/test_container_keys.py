@@ -1,7 +1,5 @@
 """Container, mount and build keys: their values, their errors, and how they are shown."""
 
-from __future__ import annotations
-
 import json
 import textwrap
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Parsing of container services."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.objects.health import merge_health_checks

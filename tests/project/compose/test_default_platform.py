@@ -1,7 +1,5 @@
 """DOCKER_DEFAULT_PLATFORM is the platform of a container that names none."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.project.cluster_file import ClusterFile, parse_project

@@ -1,7 +1,5 @@
 """Values that Compose accepts in another case or empty, and the errors that name a limit or a format."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.project.cluster_file import parse_project

@@ -1,7 +1,5 @@
 """A container's `pre_start` steps are read, or else ignored together with a warning."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.query.inspect_json import task_spec_json

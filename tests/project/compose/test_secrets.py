@@ -1,7 +1,5 @@
 """Parsing of secrets and configs, and their paths inside tasks."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

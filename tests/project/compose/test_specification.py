@@ -4,8 +4,6 @@ A key counts as applied if leaving it out changes the result. `specification.yam
 checked against the schema inside Docker Compose.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

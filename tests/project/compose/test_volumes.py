@@ -1,7 +1,5 @@
 """Top-level volumes, and paths in a project that has moved."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

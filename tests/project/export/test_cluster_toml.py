@@ -1,7 +1,5 @@
 """`config` prints a cluster.toml that is equivalent to the project."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

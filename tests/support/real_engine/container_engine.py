@@ -4,8 +4,6 @@ It has its own directory, socket and bridge (otherwise it would take over anothe
 rule. A proxy that refuses everything restricts pulls to this machine. Its only image is built from the local busybox.
 """
 
-from __future__ import annotations
-
 import http.server
 import io
 import os

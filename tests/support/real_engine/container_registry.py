@@ -1,7 +1,5 @@
 """Minimal local image registries, each of which serves one image."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import hashlib

@@ -9,8 +9,6 @@ Nothing outside it changes. The engines that the command's tests start are then 
 Other distributions, such as the Ubuntu of GitHub's runners, use the engine on the PATH if it is recent enough.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

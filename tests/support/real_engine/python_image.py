@@ -1,7 +1,5 @@
 """Builds a stand-in for Docker's `python` image from this interpreter, because the tests' engine cannot pull."""
 
-from __future__ import annotations
-
 import io
 import re
 import subprocess

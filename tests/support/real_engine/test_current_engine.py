@@ -1,7 +1,5 @@
 """Without a Debian mirror, the machine's own engine counts as current only if it is recent enough."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

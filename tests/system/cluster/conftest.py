@@ -1,7 +1,5 @@
 """Fixtures for real clusters, with real processes, TCP, TLS and disks, driven through the command line."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

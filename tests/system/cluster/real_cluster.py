@@ -1,7 +1,5 @@
 """Real clusters, with real processes, TCP, TLS and disks, driven through the command line."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The intended differences between Compose's and swarmtui's objects on the engine. The manual links to them."""
 
-from __future__ import annotations
-
 from fnmatch import fnmatchcase
 
 from tests.system.compose.snapshot import Snapshot

@@ -1,7 +1,5 @@
 """Runs Docker Compose and swarmtui in one project directory, against the tests' private engine."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

@@ -4,8 +4,6 @@ Only notation is normalized here: ids, generated names, list order, empty values
 Anything that a user could notice belongs in `differences.py`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The same command lines must leave the same containers and volumes with Docker Compose and with swarmtui."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Effects of container keys that `docker inspect` does not show, on the tests' private engine."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

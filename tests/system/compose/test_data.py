@@ -4,8 +4,6 @@ Each history fills every kind of volume, changes the directory or the file, writ
 swarmtui must keep all data that Compose keeps, and must not reach data that Compose keeps apart.
 """
 
-from __future__ import annotations
-
 import random
 import subprocess
 from dataclasses import dataclass

@@ -7,8 +7,6 @@ To add a case, put a Compose file into `cases/`. Its services must keep running.
 - `${PORT_1}` to `${PORT_6}`, which are free and consecutive, and `${SUBNET}.0/24` for fixed addresses
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket

@@ -1,7 +1,5 @@
 """DOCKER_DEFAULT_PLATFORM and DOCKER_AUTH_CONFIG on a real engine, compared with Docker Compose."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

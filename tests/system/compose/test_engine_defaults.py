@@ -1,7 +1,5 @@
 """The engine's defaults that depend on a request's API version are those that Docker Compose gets."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Iterator

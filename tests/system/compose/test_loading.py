@@ -4,8 +4,6 @@
 from that file as from the original ones. No container engine is needed.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """When `pre_start` steps run in a whole cluster, also compared with Docker Compose."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

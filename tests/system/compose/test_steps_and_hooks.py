@@ -1,7 +1,5 @@
 """The images, addresses and output of steps and hooks, compared with Docker Compose wherever it can run the case."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -5,8 +5,6 @@
 The connections, bytes and endings must be equal. It needs root.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import random

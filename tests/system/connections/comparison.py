@@ -1,7 +1,5 @@
 """Plays the same conversations directly and through swarmtui, and compares what the callers and the servers saw."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor, wait

@@ -3,8 +3,6 @@
 On a direct connection, what each side sees must not depend on timing. `peer.py` defines the steps.
 """
 
-from __future__ import annotations
-
 import random
 
 import attrs

@@ -4,8 +4,6 @@ As a program, this is the server: `python peer.py ADDRESS PORT DIRECTORY`. A ser
 steps from a file in the directory, and not from the caller. It also runs in a container, without packages.
 """
 
-from __future__ import annotations
-
 import fcntl
 import json
 import random

@@ -1,7 +1,5 @@
 """Servers that we did not write, each with a real client, and a way to break and repair it as in development."""
 
-from __future__ import annotations
-
 import http.client
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Starts the same server without swarmtui and as several services, and calls each."""
 
-from __future__ import annotations
-
 import json
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """A program sees its callers' connections, each once, and no others. Bytes and endings are as without swarmtui."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Real servers are broken and repaired together. The first `status` afterwards names those whose clients fail."""
 
-from __future__ import annotations
-
 import importlib.util
 import json
 import shutil

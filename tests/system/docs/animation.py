@@ -3,8 +3,6 @@
 It takes about a minute, and needs port 8080.
 """
 
-from __future__ import annotations
-
 import asyncio
 import io
 import re

@@ -3,8 +3,6 @@
 python -m tests.system.docs.commands_page        regenerates them
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 

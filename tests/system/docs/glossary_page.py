@@ -1,7 +1,5 @@
 """Regenerate the manual's glossary from the console's definitions: `python -m tests.system.docs.glossary_page`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from swarmtui.lessons.glossary import COURSE_WORDS, RAFT_WORDS, SERVICE_WORDS, SWARM_WORDS

@@ -1,7 +1,5 @@
 """Labels the parts of a screenshot of the console, at the places where its layout has put them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from PIL import Image, ImageDraw, ImageFont

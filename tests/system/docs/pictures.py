@@ -4,8 +4,6 @@ It takes about three minutes, and needs the ports 5432, 6379, 8000 and 8080. The
 `examples`, and the programs of Redis and PostgreSQL on the PATH.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import tempfile

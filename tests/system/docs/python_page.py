@@ -1,7 +1,5 @@
 """`python -m tests.system.docs.python_page` updates the signatures in the Python reference from the client's source."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

@@ -1,7 +1,5 @@
 """Draws an application's screen cell by cell, as a terminal does. Needs Pillow and the font DejaVu Sans Mono."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 

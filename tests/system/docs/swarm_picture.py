@@ -3,8 +3,6 @@
 It needs root and dockerd.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 

@@ -4,8 +4,6 @@ The names come from the code, and their meanings from this module. A name withou
 reverse. In a page, a table follows a comment that names it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path

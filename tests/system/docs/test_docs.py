@@ -1,7 +1,5 @@
 """The manual matches the code: its commands, cluster file keys, examples and links."""
 
-from __future__ import annotations
-
 import ast
 import re
 from pathlib import Path

@@ -3,8 +3,6 @@
 Each fails once its application has lost its timeout or retry.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

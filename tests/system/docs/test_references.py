@@ -1,7 +1,5 @@
 """The signatures, source paths and headings that the manual refers to exist."""
 
-from __future__ import annotations
-
 import ast
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The commands of the guide's block for AGENTS.md do what it says, with the real reloaders of Flask and uvicorn."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

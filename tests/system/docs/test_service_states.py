@@ -1,7 +1,5 @@
 """Every cell of the manual's table "What each command does to a service" holds on the virtual cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The pages and the navigation from which the manual's site is built. `.ci/run static` builds the site itself."""
 
-from __future__ import annotations
-
 import tomllib
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The built site in Chromium: its search, its copy button and its tables."""
 
-from __future__ import annotations
-
 import shutil
 import threading
 from collections.abc import Iterator

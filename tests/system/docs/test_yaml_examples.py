@@ -3,8 +3,6 @@
 An example that says "as above" extends the one before it. If it is indented, it has only services.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

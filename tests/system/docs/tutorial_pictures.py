@@ -3,8 +3,6 @@
 It follows the tutorial on the real demo. That takes about a minute, and needs the port 8080.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from swarmtui.console.terminal.screen_files import screen_text

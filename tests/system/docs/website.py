@@ -5,8 +5,6 @@ file that a page links to becomes a page too, so the site needs no address of th
 build. Needs the extra `docs`.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

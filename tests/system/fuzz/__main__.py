@@ -4,8 +4,6 @@ This needs `pip install atheris` (Linux, CPython). A failing input is written to
 `tests/system/fuzz/found/TARGET-description` to make it a regression test.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

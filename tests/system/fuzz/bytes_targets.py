@@ -1,7 +1,5 @@
 """Fuzz targets for decoders: any input decodes or raises the documented error, in memory proportional to its size."""
 
-from __future__ import annotations
-
 import struct
 from contextlib import suppress
 from functools import cache

@@ -1,7 +1,5 @@
 """Fuzz targets for state machines, where the input chooses a sequence of actions."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from contextlib import suppress
 

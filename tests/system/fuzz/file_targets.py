@@ -1,7 +1,5 @@
 """Fuzz targets for files that are read at start-up: any content is read correctly or raises the documented error."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

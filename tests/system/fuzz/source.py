@@ -1,7 +1,5 @@
 """Turns bytes into choices, so that one target works with Hypothesis, atheris and corpus files."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TypeVar
 

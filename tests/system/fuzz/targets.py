@@ -1,7 +1,5 @@
 """The fuzz targets. Each is a function of bytes that raises only if it has found a bug."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import attrs

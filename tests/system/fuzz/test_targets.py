@@ -3,8 +3,6 @@
 For longer, coverage-guided runs, use `python -m tests.system.fuzz TARGET`.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Fuzz targets for the parsers of user files: any input parses or gives an error, in bounded time and memory."""
 
-from __future__ import annotations
-
 import codecs
 import re
 import tomllib

@@ -3,8 +3,6 @@
 The arguments are passed on to pytest.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -1,7 +1,5 @@
 """One test for each trait of an engine in a VM. `python -m tests.system.laptops` runs many more through its proxy."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """The README's installs need no compiler. These tests ask the package index, whose answer changes over time."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -7,8 +7,6 @@
 - A mounted file is bound when its container is created, so a new file at the same path does not replace it (WSL 2).
 """
 
-from __future__ import annotations
-
 import ctypes
 import hashlib
 import json

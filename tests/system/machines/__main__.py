@@ -5,8 +5,6 @@ python -m tests.system.machines odd-shell …     some of them
 python -m tests.system.machines --list
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

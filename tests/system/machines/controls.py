@@ -1,7 +1,5 @@
 """Shifts the clock of a cluster's processes and makes their forks fail, through a preloaded library."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The everyday commands that must work in every environment."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ Clocks and failing system calls are shims in the cluster's processes, and a full
 namespace. An environment that cannot be simulated here raises `Skipped`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Runs the default tests on the lowest version of every library that swarmtui may be installed with."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs the quick simulated environments. `python -m tests.system.machines` runs all of them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -5,8 +5,6 @@ so that a later failure is due to the bug. The bugs are listed in the `MUTATIONS
 The exit code is 0 only if a test has failed for each bug; `verdict.py` says what counts as that.
 """
 
-from __future__ import annotations
-
 import argparse
 import importlib
 import os

@@ -1,7 +1,5 @@
 """Bugs that only tests/raft/test_guards.py detects."""
 
-from __future__ import annotations
-
 from tests.system.mutations.mutation import Mutation
 
 GUARDS = ("tests/raft/test_guards.py",)

@@ -1,7 +1,5 @@
 """Bugs in membership changes, taken from other implementations or aimed at our own guards."""
 
-from __future__ import annotations
-
 from tests.system.mutations.mutation import Mutation
 
 RAFT = ("tests/raft/test_members.py", "tests/raft/test_membership.py", "tests/raft/test_changes.py")

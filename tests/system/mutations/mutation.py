@@ -1,7 +1,5 @@
 """A planted bug: one replacement of source text, and the tests of which at least one must fail."""
 
-from __future__ import annotations
-
 import attrs
 
 

@@ -1,7 +1,5 @@
 """Bugs in the order in which a project starts, which the sequences on the virtual cluster must notice."""
 
-from __future__ import annotations
-
 from tests.system.mutations.mutation import Mutation
 
 DIRECTED = "tests/system/sequences/test_directed.py"

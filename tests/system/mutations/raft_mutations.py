@@ -1,7 +1,5 @@
 """Consensus bugs that other implementations have had. The comments in swarmtui/raft cite their issues."""
 
-from __future__ import annotations
-
 from tests.system.mutations.mutation import Mutation
 
 SIMULATOR = ("tests/sim/test_seeds.py::test_fresh_seeds",)

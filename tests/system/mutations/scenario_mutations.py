@@ -1,7 +1,5 @@
 """The bugs that the scenarios of tests/raft/README.md guard against. Each fails the tests of its own number."""
 
-from __future__ import annotations
-
 from tests.system.mutations.mutation import Mutation
 
 SCENARIOS = "tests/raft/test_scenarios.py::"

@@ -3,8 +3,6 @@
 Most bugs in raft_mutations.py list the simulator too. The real bugs that it has found are in tests/sim/seeds.txt.
 """
 
-from __future__ import annotations
-
 import attrs
 
 from tests.system.mutations import membership_mutations, raft_mutations, storage_mutations

@@ -1,7 +1,5 @@
 """Storage bugs that other logs have had (etcd#5230, #6515, #6368, hashicorp#661, rostam#94)."""
 
-from __future__ import annotations
-
 from tests.system.mutations.mutation import Mutation
 
 FRAMES = ("tests/storage/test_frames.py",)

@@ -1,7 +1,5 @@
 """Bugs in the replicated state machine. Each breaks a documented rule of the store or of an operation."""
 
-from __future__ import annotations
-
 from tests.system.mutations.mutation import Mutation
 
 OPERATIONS = ("tests/store/test_operations.py",)

@@ -1,7 +1,5 @@
 """Every mutation still matches the source and names existing tests."""
 
-from __future__ import annotations
-
 import builtins
 import re
 import symtable

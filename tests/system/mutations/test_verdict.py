@@ -1,7 +1,5 @@
 """Only a failed test counts as noticing a planted bug."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from xml.sax.saxutils import escape, quoteattr
 

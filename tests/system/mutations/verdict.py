@@ -3,8 +3,6 @@
 Only a failed test counts: a timeout also happens on a busy machine, and a test that cannot run has checked nothing.
 """
 
-from __future__ import annotations
-
 import enum
 import re
 from collections.abc import Iterable

@@ -6,8 +6,6 @@ The exit code is 1 if a guarantee was violated. The same seed gives the same fau
 To test a program of your own, pass `--clients 0 --keep DIR`, and run it in DIR once the cluster is ready.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import random

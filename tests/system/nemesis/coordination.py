@@ -1,7 +1,5 @@
 """Watchers and lock users of a real cluster, which use the public client and record what it tells them."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Awaitable, Callable
 from contextlib import aclosing, suppress

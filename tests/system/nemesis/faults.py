@@ -1,7 +1,5 @@
 """The nemesis: injects random faults into a real cluster, and heals each after a while."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence

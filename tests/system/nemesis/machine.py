@@ -3,8 +3,6 @@
 Only the cluster's processes and its private disk are affected. Faults that cannot be simulated here are left out.
 """
 
-from __future__ import annotations
-
 import contextlib
 import random
 import subprocess

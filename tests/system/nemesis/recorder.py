@@ -4,8 +4,6 @@ Every value and every created key is used once, so each read identifies its writ
 manager, and the other half use the client library's routing.
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 

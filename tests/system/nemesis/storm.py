@@ -8,8 +8,6 @@
 - Transfers between keys keep their total, in every list during the faults and afterwards.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Awaitable, Callable

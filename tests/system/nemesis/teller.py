@@ -1,7 +1,5 @@
 """A client that transfers money with `kv.write`, and checks the bank's total in every list."""
 
-from __future__ import annotations
-
 import random
 
 import trio

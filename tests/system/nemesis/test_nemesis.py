@@ -3,8 +3,6 @@
 SWARMTUI_NEMESIS_SECONDS sets the duration and SWARMTUI_NEMESIS_SEED the seed, which is random by default.
 """
 
-from __future__ import annotations
-
 import os
 import random
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Unpacks earlier commits from the repository's history."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -6,8 +6,6 @@ Exactly the tests in `previous_release.toml` must fail.
 python -m tests.system.promises.previous_release [-n WORKERS] [test_kv.py ...]
 """
 
-from __future__ import annotations
-
 import argparse
 import enum
 import json

@@ -1,7 +1,5 @@
 """Finds the records that the Python API returns, and their fields."""
 
-from __future__ import annotations
-
 import enum
 import inspect
 from collections.abc import Iterable, Iterator
@@ -11,16 +9,14 @@ import attrs
 import msgspec
 
 from swarmtui.objects import records, specs, states
-from swarmtui.storage.backup import Saved
 
-IMPORTED_LATE = {"Saved": Saved}  # result types that the client imports only for type checkers
 FORMER_FIELDS = ("stopped", "held", "left_out")  # of a Service; now properties
 
 
 def record_fields(methods: Iterable[Any]) -> Iterator[str]:
     """Yield names such as `Service.spec` for the documented modules, the methods' results and all that they contain."""
     yield from (f"Service.{name}" for name in FORMER_FIELDS if hasattr(records.Service, name))
-    pending = [_result_type(method) for method in methods]
+    pending = [method.__annotations__["return"] for method in methods]
     for module in (records, specs, states):
         pending += [kind for _, kind in inspect.getmembers(module, inspect.isclass)]
     seen = set()
@@ -34,11 +30,6 @@ def record_fields(methods: Iterable[Any]) -> Iterator[str]:
                 if not name.startswith("_"):
                     yield f"{kind.__name__}.{name}"
                     pending.append(field_type)
-
-
-def _result_type(method: Any) -> Any:
-    names = inspect.unwrap(method).__globals__ | IMPORTED_LATE
-    return eval(method.__annotations__["return"], names)
 
 
 def _is_public_class(kind: Any) -> bool:

@@ -30,8 +30,6 @@ VERSION_0_15 (a408788f), VERSION_0_16 (5e2995f4), VERSION_0_17 (87d35125), VERSI
 (4d430dcc6), still format 2: the same again.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import tarfile

@@ -4,8 +4,6 @@ Before a release, `python -m tests.system.promises.surface --write` adds what is
 Nothing is ever removed from that file. `test_surface` and `test_data` compare the current version with it.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 import re

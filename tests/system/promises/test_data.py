@@ -1,7 +1,5 @@
 """The data directory and the backup of the first release open without loss, and the cluster keeps working."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

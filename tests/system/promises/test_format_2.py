@@ -1,7 +1,5 @@
 """The data directory and the backup of version 0.5.0 open without loss: keys, secrets, configs, jobs and stacks."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The previous release's tests of real clusters pass with today's package, except for the listed ones."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

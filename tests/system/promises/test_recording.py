@@ -1,7 +1,5 @@
 """A format 1 recording opens in every later version. It was made on five real managers; never regenerate it."""
 
-from __future__ import annotations
-
 import json
 import math
 from pathlib import Path

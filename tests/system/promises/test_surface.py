@@ -1,7 +1,5 @@
 """Everything released keeps working: commands, flags, exit codes, Python names, records and a cluster file's keys."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.project.cluster_file import parse_cluster_file

@@ -1,7 +1,5 @@
 """The data directory, the backup and a recording of version 0.6.0 open without loss."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -21,8 +21,6 @@ A new step is a method in `steps.py`, its effect in `model.py`, its random argum
 Compose is allowed only by a row in `differences.py`, which must quote the manual.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import shlex

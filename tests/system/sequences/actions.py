@@ -1,7 +1,5 @@
 """The actions that a step consists of. Each prints as the shell commands that repeat it."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass
 from signal import Signals

@@ -1,7 +1,5 @@
 """Performs a step and compares what happened, in all three projects, with what the model promises."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from tests.system.sequences.actions import Await, Command, PowerCut

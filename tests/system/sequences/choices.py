@@ -1,7 +1,5 @@
 """Draws the arguments of each kind of step."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 from signal import SIGINT, SIGTERM

@@ -1,7 +1,5 @@
 """Repeats a sequence with Docker Compose, and compares exit codes, running containers and volumes after each step."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

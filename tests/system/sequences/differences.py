@@ -4,8 +4,6 @@ A difference rewrites a command so that Compose does what swarmtui does. Both th
 rest of the sequence is compared without exceptions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import PurePath

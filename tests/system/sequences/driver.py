@@ -1,7 +1,5 @@
 """What the real and the virtual driver share: they perform actions, and observe without the command under test."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from abc import ABC, abstractmethod

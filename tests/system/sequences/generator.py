@@ -4,8 +4,6 @@ Each seed uses only some kinds of step, so that these meet each other often. Ste
 began are preferred: `up` after an edit, `start` after `stop`, a restore after a backup.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`python kill_after.py N WORDS…` runs a real swarmtui command, and kills it once it has sent N writes."""
 
-from __future__ import annotations
-
 import signal
 import sys
 from collections.abc import Callable

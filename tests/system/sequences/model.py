@@ -4,8 +4,6 @@ A method changes the expected state, records in `promise` what else must hold, a
 Where the manual leaves the result open it raises `Unspecified`, and the generator chooses another step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 

@@ -1,7 +1,5 @@
 """Checks that no service starts before a dependency that the same step starts, replaces or runs again."""
 
-from __future__ import annotations
-
 from tests.system.sequences.driver import Entry, Finding
 from tests.system.sequences.model import Project
 from tests.system.sequences.projects import Condition

@@ -1,7 +1,5 @@
 """The result of a sequence, and the report of a finding with a script that repeats it."""
 
-from __future__ import annotations
-
 import textwrap
 from dataclasses import dataclass, field
 

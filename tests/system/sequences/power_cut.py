@@ -1,7 +1,5 @@
 """`python power_cut.py PROJECT [SECONDS PID]` kills all processes of a real cluster, and a command, after a delay."""
 
-from __future__ import annotations
-
 import sys
 import time
 from contextlib import suppress

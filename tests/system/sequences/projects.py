@@ -3,8 +3,6 @@
 Every service runs `program.sh`. A version is a name such as `v3`; one such as `bad4` exits with 1 before it is healthy.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Performs actions with real processes, in a temporary directory."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

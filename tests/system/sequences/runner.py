@@ -1,7 +1,5 @@
 """Runs a sequence with real processes or containers."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Applies a user's moves to the model, which turns them into steps: actions, each with the state that must follow."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from copy import deepcopy
 from dataclasses import dataclass, replace

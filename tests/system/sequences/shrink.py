@@ -1,7 +1,5 @@
 """Shortens a failing sequence by leaving out moves, options, projects and services for as long as it still fails."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 

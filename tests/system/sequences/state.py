@@ -1,7 +1,5 @@
 """What the model knows about one service, and what it promises about one step."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 

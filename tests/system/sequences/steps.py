@@ -1,7 +1,5 @@
 """What users do. Each step applies itself to the model, and returns the actions that perform it."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from dataclasses import dataclass, replace
 from signal import SIGINT, SIGTERM, Signals

@@ -1,7 +1,5 @@
 """Chosen sequences on the virtual cluster. As for the random ones, the model says what each step must do."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

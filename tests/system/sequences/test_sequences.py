@@ -1,7 +1,5 @@
 """A few random sequences, and tests of the test itself. `python -m tests.system.sequences` runs new seeds."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

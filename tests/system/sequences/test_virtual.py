@@ -1,7 +1,5 @@
 """Random sequences on the virtual cluster, and the shortening of those that fail."""
 
-from __future__ import annotations
-
 import secrets
 import signal
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Performs actions on the virtual cluster."""
 
-from __future__ import annotations
-
 import shlex
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """`program.sh` for the virtual cluster. Its journal is a list, and its volumes and marker files are real."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Runs a sequence on the virtual cluster."""
 
-from __future__ import annotations
-
 import gc
 import signal
 import traceback

@@ -6,8 +6,6 @@ The exit code is 1 if anything exceeds the limit. Each client call is made twice
 the second time.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

@@ -3,12 +3,10 @@
 A new command or call is therefore tested automatically, or fails here until it is given arguments.
 """
 
-from __future__ import annotations
-
 import inspect
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, get_origin
 
 import attrs
 
@@ -184,8 +182,8 @@ def calls(cluster: Cluster, names: Names) -> Iterator[tuple[str, _Call]]:
 
 
 def _sends_request(function: Callable[..., Any]) -> bool:
-    returns = str(inspect.signature(function).return_annotation)
-    return inspect.iscoroutinefunction(function) or returns.startswith(("Coroutine", "AsyncIterator"))
+    returns = get_origin(inspect.signature(function).return_annotation)
+    return inspect.iscoroutinefunction(function) or returns in (Coroutine, AsyncIterator)
 
 
 @attrs.frozen

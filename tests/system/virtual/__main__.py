@@ -5,8 +5,6 @@ python -m tests.system.virtual --minutes 10                random cases, from th
 python -m tests.system.virtual 'cut L W1' 'wait 2' 'kill F1'   one case, with its events
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 

@@ -1,7 +1,5 @@
 """Checks many cases in one process, and prints each failure with the command that repeats it."""
 
-from __future__ import annotations
-
 import gc
 import itertools
 import os

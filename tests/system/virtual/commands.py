@@ -1,7 +1,5 @@
 """Runs a real command as a simulated process."""
 
-from __future__ import annotations
-
 import io
 import os
 import shlex

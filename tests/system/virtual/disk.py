@@ -1,7 +1,5 @@
 """The disk of a simulated node. Its jobs take virtual time, so a kill loses those that are still queued."""
 
-from __future__ import annotations
-
 import math
 import random
 from contextlib import asynccontextmanager

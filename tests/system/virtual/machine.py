@@ -1,7 +1,5 @@
 """Runs the real host and the real nodes as simulated processes."""
 
-from __future__ import annotations
-
 import fcntl
 import json
 import random

@@ -1,7 +1,5 @@
 """The transport in memory. A peer is who its certificate says, but there is no TLS, and buffers have no limit."""
 
-from __future__ import annotations
-
 import errno
 import itertools
 import math

@@ -3,8 +3,6 @@
 Only `_patch_scheduler` and `install_run_queue` use trio's internals.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import fcntl

@@ -5,8 +5,6 @@ not running. The timers of a paused process therefore fire late, as after SIGSTO
 its `finally` blocks until the simulation is over. Its connections and file locks are released at once.
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar

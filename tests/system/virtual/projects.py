@@ -1,7 +1,5 @@
 """Writes small Compose projects in a world, and tells what they have and run."""
 
-from __future__ import annotations
-
 import json
 
 from tests.system.virtual.world import World

@@ -4,8 +4,6 @@ The real executor builds each command line and environment, so the first word mu
 async function of that name in `World.programs`. For `sh FILE`, the name is that of the file.
 """
 
-from __future__ import annotations
-
 import shlex
 import signal
 from collections.abc import Awaitable, Callable, Mapping

@@ -3,8 +3,6 @@
 Each test works from the directory of another project, which has the same services and must stay as it is.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import AsyncIterator

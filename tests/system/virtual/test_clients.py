@@ -4,8 +4,6 @@ n1 leads at first, and the faults strike the managers that a client would try ne
 activity has a client of its own, so that it gains nothing from what another has found out.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Awaitable, Callable
 from contextlib import aclosing

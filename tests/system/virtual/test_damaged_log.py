@@ -1,7 +1,5 @@
 """`swarm init --force-new-cluster` recovers a project's only manager from its damaged files."""
 
-from __future__ import annotations
-
 import errno
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`drain --detach=false` waits until the node's programs have really ended."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """After `up`, no process runs or starts with an old value from `.env` or an earlier shell."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

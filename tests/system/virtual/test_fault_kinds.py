@@ -1,7 +1,5 @@
 """Every kind of fault is complete. `objects/faults/fault_kinds.py` has the steps for adding one."""
 
-from __future__ import annotations
-
 import ast
 import re
 import time

@@ -1,7 +1,5 @@
 """With `up --free-ports`, no way of starting a task leads back to the file's ports, or to those of another cluster."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """No task starts before `up` has applied the file, even one that the previous run had already told to run."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

@@ -1,7 +1,5 @@
 """What commands say about Compose's `jobs` is true, and they advise nothing that the file forbids."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.system.virtual.projects import compose, warnings_of

@@ -1,7 +1,5 @@
 """Compose's `jobs` change the result of no command that does not run them."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

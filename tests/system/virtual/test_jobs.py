@@ -1,7 +1,5 @@
 """Jobs continue across a leader failure and across `down`."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

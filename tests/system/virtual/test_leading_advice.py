@@ -1,7 +1,5 @@
 """A command that cannot do what the user expects names the step that helps."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.system.virtual.projects import compose

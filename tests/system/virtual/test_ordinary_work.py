@@ -1,7 +1,5 @@
 """Everyday work succeeds right beside the guards that protect a project's data."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

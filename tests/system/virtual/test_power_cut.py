@@ -1,7 +1,5 @@
 """Waits after all processes of a cluster or a node were killed. `tests/system/sequences` has many more moments."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

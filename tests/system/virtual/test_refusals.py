@@ -1,7 +1,5 @@
 """A refused `up`, `run` or `stack deploy` leaves the stored objects and the marker files as they were."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

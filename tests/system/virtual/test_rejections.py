@@ -1,7 +1,5 @@
 """What `up` and `stack deploy` do and say when a service is rejected, or stays stopped."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

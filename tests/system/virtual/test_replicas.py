@@ -1,7 +1,5 @@
 """What commands report about a service whose replicas differ: some have failed or are stopping, and the others run."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

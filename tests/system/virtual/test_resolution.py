@@ -1,7 +1,5 @@
 """Every command that reads a project gets the same files, name, profiles and variables from the same options."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """A plain command starts what it needs, and does not exit with 0 for what it has not done."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -15,8 +15,6 @@ The programs are `sleep`, `true`, `false` and `sh stubborn.sh`, which only SIGKI
 behaviours that swarmkit's tests check, and no other test of ours.
 """
 
-from __future__ import annotations
-
 import re
 import signal
 from collections import Counter

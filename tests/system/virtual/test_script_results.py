@@ -1,7 +1,5 @@
 """What a script reads from the commands that report progress: one field with a template, or the last JSON object."""
 
-from __future__ import annotations
-
 import json
 import shlex
 

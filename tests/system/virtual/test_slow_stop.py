@@ -1,7 +1,5 @@
 """`down --timeout` shortens a stop, whichever command has begun it. A stop that ends in a kill says so."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """A value that the project's file supplies cannot be changed by hand, and only the others need a backup's key."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.system.virtual.world import World, simulated

@@ -1,7 +1,5 @@
 """`secret ls` and `config ls` name the services that use each value, now and after a rollback."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.system.virtual.world import World, simulated

@@ -1,7 +1,5 @@
 """Runs one scenario on a simulated machine, and lets it run commands and see what really happens."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import inspect

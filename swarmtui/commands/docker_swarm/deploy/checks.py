@@ -4,8 +4,6 @@ Docker ignores changes to an existing network or volume. That is a hazard if the
 another place for the data, and otherwise a warning.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Compares the specs that a deploy would post with the services and tasks of a Docker swarm."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Explains the exit that made a deployed service fail: with the task's last output, and its health check."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Collection, Iterable
 from contextlib import suppress

@@ -8,8 +8,6 @@ An optional dependency is also met once it has failed, as on a local cluster. On
 another service of an earlier stage may well be crashing for lack of a later one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 import attrs

@@ -1,7 +1,5 @@
 """Checks that a Docker swarm can get a stack's images: the manager queries each registry with the user's login."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """What a deploy says about a file's migrations, and about who has the new release after a failure. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 

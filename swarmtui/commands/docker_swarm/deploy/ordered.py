@@ -4,8 +4,6 @@ Docker hears nothing about a service before its stage. So whenever the deploy st
 keep their tasks, their spec and the spec that a rollback returns to.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 import attrs

@@ -4,8 +4,6 @@
 with the swarm's objects are found here first. `checks` validates the specs themselves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from graphlib import CycleError, TopologicalSorter
 from itertools import product

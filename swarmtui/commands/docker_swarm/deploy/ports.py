@@ -9,8 +9,6 @@ replace every task. The label is a counter. Later deploys must repeat its value,
 replace the tasks again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan

@@ -1,7 +1,5 @@
 """Plans a deploy, and checks it against the swarm before anything is changed."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path

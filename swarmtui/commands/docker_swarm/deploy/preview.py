@@ -5,8 +5,6 @@ against a private socket, which answers its reads with what the swarm has, and r
 them on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from http import HTTPStatus

@@ -4,8 +4,6 @@ A service's *release* is what its tasks are made from: its task spec and its por
 release. A rollback does not count as another release, because the deploy's wait reports it as what it is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 import attrs

@@ -1,7 +1,5 @@
 """The diff of a deploy, as lines for people and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 A deploy that has failed always has a problem, even if `status` finds none, as after a rollback.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

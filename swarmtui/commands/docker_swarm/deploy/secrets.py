@@ -8,8 +8,6 @@ A secret that another program created has no digest. To compare it, the first de
 the value: Docker accepts that only if the value equals the stored one.
 """
 
-from __future__ import annotations
-
 import base64
 import itertools
 import json

@@ -1,7 +1,5 @@
 """Sends a deploy that has passed its checks, whole or in part, and reports a change that Docker rejects."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Iterator

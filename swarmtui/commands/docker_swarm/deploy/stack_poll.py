@@ -1,7 +1,5 @@
 """Reads the state of a stack on a Docker swarm, as the facts that `health` judges."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping
 

@@ -4,8 +4,6 @@ Each service is in exactly one stage, the earliest that comes after all its depe
 run a job again, and overwrite the spec that a rollback returns to.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 import attrs

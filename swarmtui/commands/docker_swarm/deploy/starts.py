@@ -4,8 +4,6 @@ Docker calls a task `starting` from just before it starts the container until th
 the image's, which the spec does not show, so only the task's node knows for certain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 

@@ -4,8 +4,6 @@ Docker takes every write for an update, even one of the same spec. It overwrites
 and resumes a paused update, which stops another task of the last good release.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 import attrs

@@ -1,7 +1,5 @@
 """Follows a stack on a Docker swarm until each of its services is healthy or has failed."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Runs a one-off command in a new container, with a deployed service's settings."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping
 from typing import Any

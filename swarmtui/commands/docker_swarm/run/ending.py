@@ -1,7 +1,5 @@
 """Says what an ended task proves about its command."""
 
-from __future__ import annotations
-
 from swarmtui.commands.framework.errors import FailedWith
 from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskCause, TaskState

@@ -1,7 +1,5 @@
 """Reads the options of `run` for a Docker swarm."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import attrs

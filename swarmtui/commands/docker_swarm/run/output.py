@@ -3,8 +3,6 @@
 Docker cannot resume a log. So each read starts at its beginning, and skips the frames that have been copied.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import select

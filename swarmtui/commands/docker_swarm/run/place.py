@@ -1,7 +1,5 @@
 """Chooses the node for a one-off command. Each node has its own copy of a local volume, so the choice matters."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from msgspec import Struct

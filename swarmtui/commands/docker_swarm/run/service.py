@@ -1,7 +1,5 @@
 """Creates, follows and removes the service of a one-off command, through elections and broken connections."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from http import HTTPStatus

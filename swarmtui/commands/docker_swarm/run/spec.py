@@ -3,8 +3,6 @@
 It is a replicated service and not a job, because a new leader runs a failed job again, whatever its restart policy.
 """
 
-from __future__ import annotations
-
 import copy
 import secrets
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Finds out whether a command was given input, without reading any of it."""
 
-from __future__ import annotations
-
 import array
 import fcntl
 import os

@@ -3,8 +3,6 @@
 Docker would fill in those of the one-off command's service, and a mount would then name another volume.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Describes a move away from a local volume, and the placement that prevents it. No I/O."""
 
-from __future__ import annotations
-
 import math
 import shlex
 from collections.abc import Iterable, Sequence

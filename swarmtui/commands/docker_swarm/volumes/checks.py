@@ -1,7 +1,5 @@
 """Finds the hazards of a change for the data in local volumes. A service without such a volume costs no request."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any

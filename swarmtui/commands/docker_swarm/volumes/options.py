@@ -3,8 +3,6 @@
 Docker applies them only when it creates a volume on a node. A node that already has one of that name keeps using it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ then looks healthy. A node counts whatever its availability and its state, becau
 ours.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 

@@ -4,8 +4,6 @@ If another program holds the old port, the nodes keep those processes from start
 as long as the dependency publishes it. A refusal leaves the stored port as it is, so it holds for the next command too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 import attrs

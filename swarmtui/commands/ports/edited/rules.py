@@ -9,8 +9,6 @@
 A message names settings, but shows no value, which may hold a password.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """Puts a table's numbers into a project's services: into their ports, and into the addresses in their settings."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import attrs

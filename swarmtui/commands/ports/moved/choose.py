@@ -7,8 +7,6 @@ listen on consecutive ports, given in `$PORT` (`slot_ports`), so it gets a range
 number are moved, and the others keep their numbers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """Says what the project's processes need before --free-ports can lead them to a dependency's new port."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 import attrs

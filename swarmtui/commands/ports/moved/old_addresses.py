@@ -3,8 +3,6 @@
 A warning never shows a value, which may hold a password.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from enum import Enum, auto

@@ -1,7 +1,5 @@
 """Decides whether a command moves the project's ports. Most do not, so this module imports little."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 

@@ -5,8 +5,6 @@ long as the cluster exists. The exception is a number that another program has t
 the cluster runs, the table only grows, because its tasks keep the addresses with which they started.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 

@@ -11,8 +11,6 @@ The port of a node or a lesson gets a claim (`platforms.free_ports`). A moved po
 because a task's program may bind without SO_REUSEADDR.
 """
 
-from __future__ import annotations
-
 import fcntl
 import math
 import os

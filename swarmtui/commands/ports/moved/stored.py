@@ -4,8 +4,6 @@ Applying the file changes only the selected services, and keeps their old specs 
 `start`, a rollback or a manual change could bring back the numbers of another checkout, or of a copy's original.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 

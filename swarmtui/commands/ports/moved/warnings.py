@@ -1,7 +1,5 @@
 """The warnings of `up` and `run` about what may still lead to the old ports of a project that has new ones."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Finds the ports that a service's program or its container engine must bind, and that another program holds."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 from functools import partial

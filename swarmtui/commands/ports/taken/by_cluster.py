@@ -1,7 +1,5 @@
 """Finds the project's ports that another cluster holds, and says how to run both."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Finds the settings that lead to another checkout of the same repository, and so perhaps to its database."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A service's port that something else holds, and the services that this matters to."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 
 from msgspec import Struct

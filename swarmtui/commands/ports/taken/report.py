@@ -1,7 +1,5 @@
 """Explains a failed `up` or `run` whose cause is a taken port: who may have used its holder, and what to do."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 
 from swarmtui.commands.framework.command import Context

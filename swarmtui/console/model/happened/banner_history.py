@@ -3,8 +3,6 @@
 A row is *settled* once its measurements are final. Until then it can be written again, but it keeps its time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 from swarmtui.console.model.cluster_snapshot import Banner

@@ -1,7 +1,5 @@
 """Follows the managers that were dead, paused or cut off until they have caught up, by log or by snapshot."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.model.cluster_assessment import ClusterAssessment

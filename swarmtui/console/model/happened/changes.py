@@ -3,8 +3,6 @@
 The changes are found by comparing each record with its previous version. Several can be followed at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 import attrs

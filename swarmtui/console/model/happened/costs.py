@@ -5,8 +5,6 @@ report that covers the row's time. It continues while the row is in progress, an
 trouble for CALM_S. Once a row is over, the next row ends its counting, so that it is not blamed for later trouble.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 

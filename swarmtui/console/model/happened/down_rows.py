@@ -1,7 +1,5 @@
 """Writes the rows of "What happened" for a node that the leader marks down although no fault's row explains it."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from swarmtui.console.model.cluster_assessment import ClusterAssessment

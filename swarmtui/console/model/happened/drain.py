@@ -1,7 +1,5 @@
 """Summarises a drain for the banner: which tasks were replaced, where and how quickly."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

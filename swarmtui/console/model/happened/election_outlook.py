@@ -1,7 +1,5 @@
 """Says why a cluster that could elect a leader has none yet: its leader is in the minority, or the vote is split."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 

@@ -1,7 +1,5 @@
 """Writes the rows of "What happened" for the elections that no fault's row reports, such as a transfer."""
 
-from __future__ import annotations
-
 from collections import deque
 
 from swarmtui.console.model.cluster_assessment import ClusterAssessment

@@ -1,7 +1,5 @@
 """Writes the row of "What happened" for the managers that `swarm init --force-new-cluster` has excluded."""
 
-from __future__ import annotations
-
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.happened.banner_history import BannerHistory

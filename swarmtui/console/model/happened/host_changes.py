@@ -4,8 +4,6 @@ The changes come from the host's events. Its reports are only snapshots: they mi
 why one ended. They are used only until the first event arrives, because a recording may begin without events.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import attrs

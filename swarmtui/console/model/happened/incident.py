@@ -5,8 +5,6 @@ leader first commits, and until the lost tasks run elsewhere. The times come fro
 when the console received them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import combinations
 

@@ -6,8 +6,6 @@ or the next one begins. From then on nothing changes it, so a later election or 
 The rows that have nothing to measure come from `election_rows`, `down_rows`, `exclusion` and `other_moves`.
 """
 
-from __future__ import annotations
-
 import copy
 import math
 from collections.abc import Callable, Iterable, Sequence

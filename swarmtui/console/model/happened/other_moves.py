@@ -1,7 +1,5 @@
 """Writes the rows of "What happened" for the tasks that moved while no other row was following them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from swarmtui.console.model.cluster_snapshot import Banner

@@ -4,8 +4,6 @@ An outage is first estimated from the moments at which the console saw no quorum
 measured, the nodes' own times replace the estimate.
 """
 
-from __future__ import annotations
-
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.happened.incident import SAME_STEP_S, Incident
 from swarmtui.console.model.happened.recovery import Recovery

@@ -1,7 +1,5 @@
 """Adds reasons from `explain` to the banner: election results, discarded entries and pending tasks."""
 
-from __future__ import annotations
-
 from collections import deque
 
 import attrs

@@ -1,7 +1,5 @@
 """Measures the recovery after a fault is healed, for the banner."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import ClassVar
 

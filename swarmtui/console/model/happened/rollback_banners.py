@@ -1,7 +1,5 @@
 """Builds the row of "What happened" for a service that is rolling back, or has just done so."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from swarmtui.console.model.cluster_snapshot import Banner

@@ -1,7 +1,5 @@
 """Says briefly which tasks went to which nodes, for the rows of "What happened"."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from swarmtui.console.model.task_moves import TaskMove

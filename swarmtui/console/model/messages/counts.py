@@ -1,7 +1,5 @@
 """Counts the answers that have reached a candidate or a leader. Only that node's own reports are used."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.model.messages.rows import RowKind, Topic

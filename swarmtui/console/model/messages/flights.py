@@ -3,8 +3,6 @@
 Each manager has its own stream, so either report can come first.
 """
 
-from __future__ import annotations
-
 from typing import TypeVar
 
 import attrs

@@ -1,7 +1,5 @@
 """Applies the managers' reports of their messages. The live diagram is drawn from the result."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Collection, Mapping
 from typing import NamedTuple

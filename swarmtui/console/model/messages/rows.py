@@ -6,8 +6,6 @@ heartbeats and other clients' writes, are *routine*.
 Streams overtake each other. So only a node's own reports decide what its message is, and rows are sorted by time.
 """
 
-from __future__ import annotations
-
 import enum
 from bisect import insort
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Chooses the health badge for the cluster and its services."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from swarmtui.console.drawing.ink import Span, shorten

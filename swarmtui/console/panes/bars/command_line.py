@@ -1,7 +1,5 @@
 """Provides the input line for commands and filters."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import ClassVar

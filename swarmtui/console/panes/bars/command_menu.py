@@ -1,7 +1,5 @@
 """Lists and describes the commands that begin with what is typed after `:`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from swarmtui.console.drawing.frame import FRAME_CELLS, framed

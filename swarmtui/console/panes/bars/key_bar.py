@@ -1,7 +1,5 @@
 """Draws the key bar: the remedies for the present troubles, then as many keys for the selection as fit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from textual import events

@@ -3,8 +3,6 @@
 The label is "" if the key does not apply to the target as it is now. The key bar then leaves the key out.
 """
 
-from __future__ import annotations
-
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import Key
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow

@@ -1,7 +1,5 @@
 """Draws the header: the cluster's name, its health, who leads, whether writes work, and whether the screen is live."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from swarmtui.console.drawing.bars import Clause, header_row

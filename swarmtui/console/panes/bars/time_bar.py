@@ -1,7 +1,5 @@
 """Draws the history keys and the timeline position while the view is held."""
 
-from __future__ import annotations
-
 from itertools import groupby
 
 from swarmtui.console.drawing.bars import key_row

@@ -1,7 +1,5 @@
 """Shows the cluster's state and the required size when the window is smaller than 60x16."""
 
-from __future__ import annotations
-
 from swarmtui.console.drawing.ink import Line, Pen, fit_to_width
 from swarmtui.console.panes.bars.badge import health_badge
 from swarmtui.console.panes.base.line_widget import LineWidget

@@ -1,7 +1,5 @@
 """Provides the base class for panes with a frame, whose bottom edge can show tabs for the hidden panes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import ClassVar
 

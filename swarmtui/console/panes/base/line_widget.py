@@ -1,7 +1,5 @@
 """Provides the base widget for panes, which repaints only the lines that changed."""
 
-from __future__ import annotations
-
 from itertools import zip_longest
 from typing import ClassVar
 

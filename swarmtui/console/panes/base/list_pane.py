@@ -4,8 +4,6 @@ A row's *position* is its place in the filtered list, and changes as other rows 
 row, such as a search hit or the start of a text selection, remembers its `row_key` instead.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Sequence
 from typing import ClassVar, NamedTuple

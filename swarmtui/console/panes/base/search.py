@@ -1,7 +1,5 @@
 """Describes the search in a list pane, and chooses its next hit."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Sorts a table by the column that was clicked, or chosen with `<` and `>`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar
 

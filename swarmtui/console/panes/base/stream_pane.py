@@ -1,7 +1,5 @@
 """Provides the base class for panes that follow new rows until the user scrolls up."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Span

@@ -4,8 +4,6 @@ Nothing here depends on the pane's height, which `ranking` shares among the item
 either a banner or a row of its own, and a problem is left out if its subject is shown elsewhere.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Draws each kind of item of "What happened" into a given number of rows: a banner, a fault, a paragraph, a hint."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Sequence
 

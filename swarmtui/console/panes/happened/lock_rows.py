@@ -1,7 +1,5 @@
 """Draws the locks in "What happened": who holds each, who waits for it, and how its last holder's turn ended."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

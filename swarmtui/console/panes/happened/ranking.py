@@ -4,8 +4,6 @@ An item has one rank for its first row, and one for its details. The rows are gi
 until none is left. The items that got any are shown in the order in which they were listed.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Callable, Sequence
 

@@ -1,7 +1,5 @@
 """Defines the pane "What happened": recent faults with their consequences, current problems, and locks."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from textual import events

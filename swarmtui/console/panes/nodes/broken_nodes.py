@@ -1,7 +1,5 @@
 """Decides which nodes must stay visible when not all of them fit."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable
 from itertools import pairwise

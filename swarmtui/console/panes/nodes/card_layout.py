@@ -3,8 +3,6 @@
 Neither depends on where the tasks are now, so that nothing on the screen jumps when a task moves.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Describes what the node strip has drawn and where, so that keys and clicks act on what the user sees."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Words the two lines above the live diagram: the votes of the latest election, and the copies of the latest entry."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import attrs

@@ -4,8 +4,6 @@ From the top, it has two lines that count votes and copies, two for the routine 
 The counts come first, because a notification covers the bottom of the screen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import pairwise
 

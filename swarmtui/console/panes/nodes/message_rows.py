@@ -1,7 +1,5 @@
 """Turns the rows of live messages into the exchanges that a sequence diagram draws."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 

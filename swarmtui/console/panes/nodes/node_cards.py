@@ -1,7 +1,5 @@
 """Turns what the nodes reported into cards."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import Line, Span, one_line

@@ -1,7 +1,5 @@
 """Turns the managers' values of the last key into chips, and finds a place for the key's name."""
 
-from __future__ import annotations
-
 from rich.cells import cell_len
 
 from swarmtui.console.drawing.cluster import ChipBand, place_cards

@@ -1,7 +1,5 @@
 """Keeps the node or task that is selected in the node strip, and scrolls a strip that has no room for all nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ A new view first updates the selection and the scrolling. Drawing then returns a
 and clicks know of the screen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from textual import events

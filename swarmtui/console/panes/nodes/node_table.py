@@ -1,7 +1,5 @@
 """Draws nodes as a table, where cards do not fit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import attrs

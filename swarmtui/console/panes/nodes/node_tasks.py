@@ -1,7 +1,5 @@
 """Decides how each node's tasks look: their state, their version during an update, and where they moved."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

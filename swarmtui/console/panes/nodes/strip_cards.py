@@ -3,8 +3,6 @@
 `card_layout` decides which nodes get a card and how many rows each part has, and `node_cards` what a card says.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import attrs

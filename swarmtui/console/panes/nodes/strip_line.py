@@ -1,7 +1,5 @@
 """Draws nodes on a single line: all of them in a strip that is one row high, or the workers below the cards."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from rich.cells import cell_len

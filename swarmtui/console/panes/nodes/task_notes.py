@@ -1,7 +1,5 @@
 """Builds the rows above the nodes: which tasks wait for a node and why, and which have moved."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 

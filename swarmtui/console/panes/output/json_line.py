@@ -9,8 +9,6 @@ Elastic Common Schema. No field is left out. Decoding may turn an escape such as
 all decoded text is made harmless again.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Container, Iterator, Sequence

@@ -4,8 +4,6 @@ A faint `·` marks a line on standard error, where many programs write their ord
 formatted, but filters, searches and copies use its raw text.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import ClassVar, NamedTuple
 

@@ -3,8 +3,6 @@
 A *line* is what a task printed. It takes several *rows* if it is wrapped, or if it is JSON that is shown formatted.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import NamedTuple
 

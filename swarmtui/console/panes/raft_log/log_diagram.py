@@ -1,7 +1,5 @@
 """Keeps the Log pane's diagram from one frame to the next, and writes its legend into the edges of the frame."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ The diagram shows the newest entries, and older indexes at which a log begins, e
 is never drawn as committed while it appears on only a minority of the voters.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Sequence

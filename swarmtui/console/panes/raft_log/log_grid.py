@@ -3,8 +3,6 @@
 `log_diagram` draws the diagram. For the list, `log_rows` decides which entry is where, and `log_table` draws the rows.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from typing import ClassVar
 

@@ -4,8 +4,6 @@ Without a filter, the list has an *ordinary* row for each index, followed by a r
 it. A log can be very long, so an ordinary row is built only when it is read. With a filter, the list has the matches.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from typing import NamedTuple
 

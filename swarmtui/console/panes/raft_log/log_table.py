@@ -4,8 +4,6 @@ A cell is filled once its own node knows that the entry is committed, which show
 all managers agree is dim, unless a filter has chosen it. An overwritten entry is struck out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 import attrs

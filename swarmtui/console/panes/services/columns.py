@@ -8,8 +8,6 @@ To add a column, add an entry to `COLUMNS` in `console/panes/services/service_li
 every column.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Generic, TypeVar
 

@@ -1,7 +1,5 @@
 """Words the notes, most of which are on ports, for the header and for a service's row."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import one_line, shorten

@@ -1,7 +1,5 @@
 """Draws a service in a narrow column: its state, name and port, and its usage where there is room."""
 
-from __future__ import annotations
-
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.services import Override, ServiceRow, ServiceState

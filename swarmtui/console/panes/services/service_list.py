@@ -1,7 +1,5 @@
 """Draws the Services pane: each service's task count and any problem."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from operator import attrgetter

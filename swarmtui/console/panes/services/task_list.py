@@ -1,7 +1,5 @@
 """Draws the Tasks pane: the current tasks, followed by the finished ones."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from operator import attrgetter
 from typing import ClassVar

@@ -3,8 +3,6 @@
 A Docker swarm's tasks are measured only where a context leads to their node. A cell says if it lacks some or all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import partial
 from typing import NamedTuple

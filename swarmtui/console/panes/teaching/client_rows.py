@@ -1,7 +1,5 @@
 """Draws a lesson's client: the latest requests with their outcomes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from swarmtui.commands.framework.request_log import LoggedRequest, RequestState, latest_for_a_key

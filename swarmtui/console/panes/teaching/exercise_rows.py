@@ -1,7 +1,5 @@
 """Draws the student's turn in an exercise: the task or a hint, the goals with their marks, and the rules."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from swarmtui.console.drawing.caption import wrap_paragraph

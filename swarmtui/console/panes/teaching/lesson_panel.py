@@ -1,7 +1,5 @@
 """Draws what a lesson adds to the console: the page above the cluster, and the client and the keys below it."""
 
-from __future__ import annotations
-
 import copy
 
 import attrs

@@ -1,7 +1,5 @@
 """Draws the messages that a lesson's page is about: in lanes below the cards, or else as a narrow diagram."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.arrangement import MESSAGES

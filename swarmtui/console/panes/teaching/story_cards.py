@@ -1,7 +1,5 @@
 """Draws the top of a story: the nodes' cards, and below each what its log has at the entry's index."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

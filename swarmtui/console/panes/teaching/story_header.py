@@ -1,7 +1,5 @@
 """Decides what the header says during a story, so that it agrees with the cards."""
 
-from __future__ import annotations
-
 import attrs
 from msgspec.structs import replace
 

@@ -3,8 +3,6 @@
 The sizes depend on the whole story and not on the step, so that nothing jumps while it plays.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial

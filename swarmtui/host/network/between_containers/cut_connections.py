@@ -3,8 +3,6 @@
 That needs the engine to run on this machine's kernel. A `connect` that gives up within POLL_INTERVAL_S may be missed.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from contextlib import aclosing, suppress

@@ -1,7 +1,5 @@
 """Makes containers drop their packets to the tasks across a cut (`engine.blocked_peers`)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from contextlib import aclosing
 

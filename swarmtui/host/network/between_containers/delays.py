@@ -1,7 +1,5 @@
 """Keeps a helper beside each container that must delay its packets (`engine.delayed_peers`)."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import aclosing

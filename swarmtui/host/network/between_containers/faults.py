@@ -10,8 +10,6 @@ the next poll; the fault gets a warning.
 Podman lets no helper join a paused container. Its peers block it at once, and it is updated when it has resumed.
 """
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence

@@ -1,7 +1,5 @@
 """Decides which addresses a container must block or delay. Does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from msgspec import Struct

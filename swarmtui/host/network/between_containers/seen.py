@@ -1,7 +1,5 @@
 """Counts the TCP connections that were seen between containers."""
 
-from __future__ import annotations
-
 import math
 
 import trio

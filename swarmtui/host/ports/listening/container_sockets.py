@@ -4,8 +4,6 @@ They are in /proc if the container runs on our kernel and we can see it. Otherwi
 machine, `cat` reads the same tables inside the container.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import math
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Sums up the kernel's sockets of one port. Does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from swarmtui.health.ports.history import PortFacts

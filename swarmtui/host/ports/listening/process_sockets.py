@@ -5,8 +5,6 @@ processes, so that is done only when a listener appears that a task may have ope
 only the sockets of each process, without their queues.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence

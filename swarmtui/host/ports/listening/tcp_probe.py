@@ -1,7 +1,5 @@
 """Finds out with test connections when a task begins to listen, if nothing can read its sockets."""
 
-from __future__ import annotations
-
 import math
 
 import trio

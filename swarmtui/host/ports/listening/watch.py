@@ -4,8 +4,6 @@ All processes share one poll, and each container has its own, so that a slow eng
 the engine's exec is slow, so it is made only when something waits for the answer.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Container, Iterable

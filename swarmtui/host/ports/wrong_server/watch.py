@@ -1,7 +1,5 @@
 """Follows the connections of the cluster's tasks to its watched ports. While it has none, nothing is polled."""
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Callable, Collection, Iterable

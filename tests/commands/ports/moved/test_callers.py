@@ -1,7 +1,5 @@
 """Which callers of a service could not follow its port, and which would reach another cluster that has it."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.ports.problems import describe_dependents

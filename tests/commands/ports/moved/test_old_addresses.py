@@ -1,7 +1,5 @@
 """With new ports, only what is certainly an address is changed, and whatever else may be one is named."""
 
-from __future__ import annotations
-
 import itertools
 import json
 from collections.abc import Mapping

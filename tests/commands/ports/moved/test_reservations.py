@@ -1,7 +1,5 @@
 """A port that has been chosen is not chosen again before its program listens, whichever command chose it."""
 
-from __future__ import annotations
-
 import random
 import resource
 import socket

@@ -1,7 +1,5 @@
 """Which numbers `up --free-ports` chooses and keeps."""
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

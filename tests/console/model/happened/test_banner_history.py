@@ -1,7 +1,5 @@
 """A row of "What happened" has its own time, and no later state rewords it."""
 
-from __future__ import annotations
-
 import re
 
 import attrs

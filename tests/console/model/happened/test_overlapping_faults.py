@@ -1,7 +1,5 @@
 """Tests the banner when faults overlap or are only partly healed."""
 
-from __future__ import annotations
-
 import itertools
 import re
 

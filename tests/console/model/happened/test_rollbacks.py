@@ -1,7 +1,5 @@
 """A rollback is named in the banner and in the log."""
 
-from __future__ import annotations
-
 import attrs
 
 from swarmtui.console.model.cluster_snapshot import Banner

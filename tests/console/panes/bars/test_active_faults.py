@@ -1,7 +1,5 @@
 """The header, the keys and the dialogs while faults are active."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import attrs

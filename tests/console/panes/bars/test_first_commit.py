@@ -1,7 +1,5 @@
 """The header says that writes work only once a new leader has committed its first entry."""
 
-from __future__ import annotations
-
 from itertools import groupby
 
 import pytest

@@ -1,7 +1,5 @@
 """Broken nodes stay in sight when not all nodes fit."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.console.support.driver import lines_after, on_cluster, press

@@ -1,7 +1,5 @@
 """While programs fail, no card shows a dead process as running, and a crash loop looks the same in every frame."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import time

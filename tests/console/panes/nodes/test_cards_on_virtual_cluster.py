@@ -1,7 +1,5 @@
 """After each step on the virtual cluster, the cards show the tasks that really run: live, rewound and replayed."""
 
-from __future__ import annotations
-
 import re
 import time
 

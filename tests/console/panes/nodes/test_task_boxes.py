@@ -1,7 +1,5 @@
 """Tasks on the cards: how they fit, how they are selected, and where the Tasks pane opens."""
 
-from __future__ import annotations
-
 import re
 
 import attrs

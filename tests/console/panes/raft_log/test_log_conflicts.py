@@ -1,7 +1,5 @@
 """Tests the log pane with diverged logs and uncommitted entries."""
 
-from __future__ import annotations
-
 import attrs
 import pytest
 

@@ -1,7 +1,5 @@
 """Tests the declarations of the columns of the service and task tables."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER

@@ -1,7 +1,5 @@
 """The host's search for wrong connections, with real processes as callers and as the port's holder."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

@@ -4,8 +4,6 @@
 `interrupt` ends a read that has not returned after a moment, as a user of that style would.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import threading

@@ -1,7 +1,5 @@
 """Expired certificates, clock changes and leaked connections do not lock users out of a cluster."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -3,8 +3,6 @@
 `other` is another program's connection. `tests/system/virtual/coordination/` checks the same under random faults.
 """
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import inspect

@@ -1,7 +1,5 @@
 """`swarmtui.connect()` without trio: from asyncio and from plain scripts, against one real manager."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import inspect

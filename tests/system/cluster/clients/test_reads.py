@@ -1,7 +1,5 @@
 """Quorum reads from real managers are never stale, whichever manager is asked or paused."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

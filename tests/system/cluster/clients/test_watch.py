@@ -1,7 +1,5 @@
 """A watch delivers every change in order, even if its manager is cut off and comes back."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -4,8 +4,6 @@ While `nodes/NAME/disk hangs` exists, every sync of that node blocks, as with a 
 system.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Sequence

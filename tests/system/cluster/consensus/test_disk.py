@@ -1,7 +1,5 @@
 """S59 with real processes: a leader whose disk hangs steps down within two election timeouts."""
 
-from __future__ import annotations
-
 import contextlib
 import subprocess
 import sys

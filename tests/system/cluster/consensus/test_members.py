@@ -1,7 +1,5 @@
 """Nodes join, leave, change roles and change addresses in a running cluster, during writes and leader failures."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import socket

@@ -1,7 +1,5 @@
 """Silent connections are closed and reopened after an outage. `tests.bench.bench_outage` measures how soon."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

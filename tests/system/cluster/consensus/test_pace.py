@@ -1,7 +1,5 @@
 """Slow motion in a real cluster. The split-vote lesson also covers it."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """Recovery from a permanently lost majority and from a backup, with real processes."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

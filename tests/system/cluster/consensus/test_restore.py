@@ -1,7 +1,5 @@
 """A restored cluster resumes where its backup was saved, without repeating finished work."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.waiting import wait_for

@@ -1,7 +1,5 @@
 """A manager's snapshot and backup threads do not race with its event loop, even under frequent thread switches."""
 
-from __future__ import annotations
-
 from itertools import count
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Writes Compose projects of small containers, and fetches their pages."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from urllib.request import urlopen

@@ -1,7 +1,5 @@
 """Containers of a Compose file restart, fail health checks and read secrets as in Compose, on a real engine."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest

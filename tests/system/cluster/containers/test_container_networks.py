@@ -1,7 +1,5 @@
 """The networks and ports of containers, on the tests' own engine."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A project with containers, from `up` to `down`, on the tests' own engine."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 

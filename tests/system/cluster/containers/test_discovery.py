@@ -1,7 +1,5 @@
 """A service's names lead only to its healthy tasks, on the tests' own engine."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

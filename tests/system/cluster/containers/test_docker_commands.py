@@ -1,7 +1,5 @@
 """What the `docker` command, or a container itself, can do to a cluster's containers and files, on a real engine."""
 
-from __future__ import annotations
-
 import os
 import stat
 

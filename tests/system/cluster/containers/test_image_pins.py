@@ -1,7 +1,5 @@
 """A service keeps its image when the image's tag moves to a newer one, on a real engine."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import time

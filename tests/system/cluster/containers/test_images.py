@@ -1,7 +1,5 @@
 """Which files of the project get into images and containers, on the tests' own engine."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """A Compose container keeps its files until `down`, `rm` or a change, on a real engine."""
 
-from __future__ import annotations
-
 import signal
 
 import pytest

@@ -1,7 +1,5 @@
 """A service that one line moves to this machine reaches a container that publishes no port."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`run` of a container behaves like the program itself: its streams, signals and exit code."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

@@ -1,7 +1,5 @@
 """Two checkouts whose containers join one network, on which `db` then resolves to both databases."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """`status --wait` runs the health check of an image, on a real engine."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.real_engine.container_engine import IMAGE, why_unavailable

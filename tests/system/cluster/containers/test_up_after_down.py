@@ -1,7 +1,5 @@
 """After `down`, nothing starts before `up` has brought it up to date, on a real engine."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable

@@ -1,7 +1,5 @@
 """Lists the volumes in the tests' engine."""
 
-from __future__ import annotations
-
 from tests.support.real_engine.container_engine import OwnEngine
 
 

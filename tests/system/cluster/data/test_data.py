@@ -1,7 +1,5 @@
 """Stored paths follow a moved project, and `down --volumes` asks before deleting data that no file can recreate."""
 
-from __future__ import annotations
-
 import os
 import pty
 import subprocess

@@ -1,7 +1,5 @@
 """A copied or moved cluster directory keeps its data and stays separate from the original."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Iterator

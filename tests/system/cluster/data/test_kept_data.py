@@ -1,7 +1,5 @@
 """What `down -v` and `git clean` leave is found again, and data has one writer. Real clusters and a real engine."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

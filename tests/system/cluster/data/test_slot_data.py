@@ -1,7 +1,5 @@
 """A replacement task does not start on a volume that the old task still uses, for processes and for containers."""
 
-from __future__ import annotations
-
 import json
 import signal
 from collections.abc import Iterator

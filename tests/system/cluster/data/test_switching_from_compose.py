@@ -1,7 +1,5 @@
 """A project that moves from Docker Compose keeps its data. Runs the real Compose against a real engine."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 

@@ -1,7 +1,5 @@
 """What containers write to volumes survives everything but `down --volumes`, on a real engine."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Iterator

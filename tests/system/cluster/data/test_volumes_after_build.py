@@ -1,7 +1,5 @@
 """An anonymous volume that hides the files of a newly built image is named, and only `up -V` discards it."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

@@ -1,7 +1,5 @@
 """What everyday commands must not import when they run without the warm process, from start to exit."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

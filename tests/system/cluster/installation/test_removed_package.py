@@ -1,7 +1,5 @@
 """A running cluster keeps working after its package is removed, as by `pip install -U` or `uv sync`."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

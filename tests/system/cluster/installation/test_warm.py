@@ -1,7 +1,5 @@
 """A running cluster's warm process runs commands, and exits with the cluster however that ends."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """A partition affects real etcd members and Redis Sentinels, or the command warns that it does not."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

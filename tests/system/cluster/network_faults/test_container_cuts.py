@@ -1,7 +1,5 @@
 """Cuts and delays between containers, on the tests' own engine. Stand-ins are tagged as the helper images."""
 
-from __future__ import annotations
-
 import json
 import math
 import os

@@ -1,7 +1,5 @@
 """From Python, a fault says how many connections it affected, and warns if it missed."""
 
-from __future__ import annotations
-
 import json
 import socket
 import sys

@@ -1,7 +1,5 @@
 """Network faults between containers and processes, on the tests' own engine."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Network faults reach the tasks of a real cluster, through the commands and the Python client."""
 
-from __future__ import annotations
-
 import socket
 import sys
 from collections.abc import Iterator

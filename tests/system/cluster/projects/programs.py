@@ -1,7 +1,5 @@
 """Skips a test whose programs or modules are not installed."""
 
-from __future__ import annotations
-
 import shutil
 from importlib.util import find_spec
 

@@ -1,7 +1,5 @@
 """A small project for `swarmtui.start`, and the check that it leaves nothing behind."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path

@@ -4,8 +4,6 @@ Each test puts a real cluster into a bad state, runs the suggestion in a shell, 
 `tests/cli/test_advice.py` checks that every suggestion in the source can be parsed.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

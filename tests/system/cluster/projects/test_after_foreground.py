@@ -1,7 +1,5 @@
 """What a CI script can do between `up --exit-code-from` and `down`, and the progress of `down`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Several Git worktrees of one project, with real processes. Each row must reach the database of its own checkout."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import socket

@@ -1,7 +1,5 @@
 """The lines of a typical Makefile work with `swarmtui` in the place of `docker compose`."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 

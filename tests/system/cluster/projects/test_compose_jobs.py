@@ -1,7 +1,5 @@
 """Compose's top-level `jobs`, with real processes. Each job writes its name to the file `ran`."""
 
-from __future__ import annotations
-
 import pytest
 
 import swarmtui

@@ -1,7 +1,5 @@
 """Real processes start and stop in dependency order, and `ps` shows what they are waiting for."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

@@ -1,7 +1,5 @@
 """Problems that developers commonly meet when they first run a project, with real processes and one manager."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -1,7 +1,5 @@
 """`up --foreground` ends with its cluster, and then starts and stops nothing."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Small projects with real frameworks and servers work after the first `up`. Missing programs skip their tests."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """A running cluster changes no file of the project, so it does not trigger programs that watch files."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

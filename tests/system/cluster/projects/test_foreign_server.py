@@ -1,7 +1,5 @@
 """A server that belongs to no cluster holds the port of `db`. Only a command that asks for that server may use it."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

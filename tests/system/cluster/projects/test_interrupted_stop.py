@@ -1,7 +1,5 @@
 """Ctrl-C during a slow stop says what is still running, and names the command that ends it."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 

@@ -1,7 +1,5 @@
 """A failed `up` shows the last lines of the programs that have failed, with real processes."""
 
-from __future__ import annotations
-
 import json
 import socket
 

@@ -1,7 +1,5 @@
 """Three real NATS servers, each healthy only once JetStream has a leader, lose no acknowledged message."""
 
-from __future__ import annotations
-
 import json
 import socket
 from base64 import b64decode

@@ -1,7 +1,5 @@
 """Processes get what a command has read from a `.env` that is a named pipe, although its writer is gone by then."""
 
-from __future__ import annotations
-
 import os
 from threading import Thread
 

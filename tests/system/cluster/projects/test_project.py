@@ -1,7 +1,5 @@
 """An unmodified Compose file or Procfile runs with real processes, from `up` to `down`."""
 
-from __future__ import annotations
-
 from urllib.request import urlopen
 
 import pytest

@@ -1,7 +1,5 @@
 """A service that was removed from the project's file does not start again, and keeps its data."""
 
-from __future__ import annotations
-
 import json
 
 import psutil

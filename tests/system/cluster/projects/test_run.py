@@ -1,7 +1,5 @@
 """Stopping a service, attaching to it, and running commands in its environment."""
 
-from __future__ import annotations
-
 import os
 import select
 import socket

@@ -1,7 +1,5 @@
 """Commands that start only part of a project: `run` with its dependencies, `up SERVICE` and `start`."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

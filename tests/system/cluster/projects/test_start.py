@@ -1,7 +1,5 @@
 """`swarmtui.start` runs a project on a temporary cluster, and removes the cluster however the caller exits."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shlex

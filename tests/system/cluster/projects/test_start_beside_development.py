@@ -1,7 +1,5 @@
 """A temporary cluster's tasks do not reach the development cluster through the ports that `start` replaced."""
 
-from __future__ import annotations
-
 import socket
 import warnings
 from pathlib import Path

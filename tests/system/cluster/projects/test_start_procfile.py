@@ -1,7 +1,5 @@
 """`swarmtui.start` with a Procfile, which declares neither volumes nor health checks."""
 
-from __future__ import annotations
-
 import shutil
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """What a temporary cluster would share with other programs is refused before any task starts, or is one warning."""
 
-from __future__ import annotations
-
 import socket
 import warnings
 from collections.abc import Iterator

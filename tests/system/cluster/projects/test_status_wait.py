@@ -1,7 +1,5 @@
 """What a failed `status --wait` quotes of real programs. Its rules are tested on the virtual cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.system.cluster.real_cluster import RealCluster

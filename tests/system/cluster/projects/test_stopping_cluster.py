@@ -1,7 +1,5 @@
 """`up` and `run` do not mistake a cluster that is stopping for a running one, and clients know how long it may take."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager

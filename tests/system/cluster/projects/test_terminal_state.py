@@ -1,7 +1,5 @@
 """Every command that changes the terminal leaves it as it found it, however it ends."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The console's `:up` runs in a process of its own, and shows the result when that has ended."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """`up --watch` says when restarted code fails. With `--foreground` it also shows all output."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

@@ -1,7 +1,5 @@
 """A second checkout whose programs have the port of the database in their code."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """With real processes, only `logs` shows the credentials that a program prints."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """A request in progress is answered, whichever command stops its task."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Commands know which processes belong to a task: its daemons, and the holder of a port that is to be published."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest

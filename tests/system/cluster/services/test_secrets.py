@@ -1,7 +1,5 @@
 """With real processes, a secret's value is on disk only in the directories of the tasks that use it."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

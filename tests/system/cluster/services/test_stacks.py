@@ -1,7 +1,5 @@
 """Stacks of real processes and containers, and exporting one to a real Docker swarm."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest

@@ -1,7 +1,5 @@
 """Start-first on a real cluster, as its HTTP clients see it."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.bench.bench_start_first import FILE, SERVER, is_answered, load, load_by_name, serving, update_and_drain

@@ -1,7 +1,5 @@
 """Pages through a lesson in a terminal."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import TypeVar

@@ -4,8 +4,6 @@ The screens are read as text. `status` is also compared with the injected faults
 mistake do not pass.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import re

@@ -1,7 +1,5 @@
 """A failure on a real cluster can be examined afterwards, from the journals and from a recording."""
 
-from __future__ import annotations
-
 import gzip
 import re
 import signal

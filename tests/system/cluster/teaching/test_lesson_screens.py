@@ -1,7 +1,5 @@
 """The screen shows what each lesson's text describes, on a real cluster and an 80x24 terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

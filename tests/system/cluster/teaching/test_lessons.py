@@ -1,7 +1,5 @@
 """`lesson run --check`. What the lessons show is tested in `test_lesson_screens`."""
 
-from __future__ import annotations
-
 import pytest
 
 from swarmtui.commands.teaching.catalogue import packaged_lessons

@@ -1,7 +1,5 @@
 """Follows the tutorial on real clusters: writes its files, runs its commands and checks the output that it shows."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from urllib.request import ProxyHandler, build_opener

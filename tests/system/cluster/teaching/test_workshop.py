@@ -1,7 +1,5 @@
 """Follows the Swarm workshop in bash, with the real docker command, and checks each `# prints:` and `# fails:`."""
 
-from __future__ import annotations
-
 import io
 import re
 import shlex

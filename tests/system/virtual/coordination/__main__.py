@@ -1,7 +1,5 @@
 """Checks locks, compare-and-swap and watches under random faults, and prints each failure with its command."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 

@@ -1,7 +1,5 @@
 """The faults that strike the cluster and the programs. Each ends before the next begins."""
 
-from __future__ import annotations
-
 import random
 
 import trio

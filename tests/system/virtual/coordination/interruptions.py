@@ -1,7 +1,5 @@
 """Cancels a block at a random await, or after a random time."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from contextlib import contextmanager

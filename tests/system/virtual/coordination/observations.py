@@ -3,8 +3,6 @@
 A counter's value is the list of its increments, each a unique word, so that a lost or repeated one can be named.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import NamedTuple
 

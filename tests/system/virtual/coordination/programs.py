@@ -1,7 +1,5 @@
 """A program that increments two counters and keeps a copy of all shared keys, on one connection at a time."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import random

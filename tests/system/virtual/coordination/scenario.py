@@ -1,7 +1,5 @@
 """One seed: start the programs, inject faults, let everything settle, judge, and delete the cluster."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial

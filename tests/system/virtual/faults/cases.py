@@ -1,7 +1,5 @@
 """Generates the cases. Steps name nodes by their role before the first fault: L, F1, F2, … and W1, W2, …"""
 
-from __future__ import annotations
-
 import random
 import shlex
 from collections.abc import Iterator, Mapping

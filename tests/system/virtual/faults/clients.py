@@ -1,7 +1,5 @@
 """A client that keeps writing, reading, watching and holding a lock, and records what succeeds."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -8,8 +8,6 @@
 - In the end all managers have the same state, with every acknowledged write.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from typing import NamedTuple

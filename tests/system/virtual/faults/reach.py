@@ -1,7 +1,5 @@
 """Works out from the fault commands alone which nodes must keep working."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import attrs

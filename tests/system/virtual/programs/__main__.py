@@ -18,8 +18,6 @@ is open, the observer also checks the states on the way: nothing is `NOT ANSWERI
 command's last line must agree with the next `status`.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 

@@ -1,7 +1,5 @@
 """The simulated program, and the record of what its processes really did."""
 
-from __future__ import annotations
-
 import math
 
 import attrs

@@ -1,7 +1,5 @@
 """The factors of a case, and the ways to combine them."""
 
-from __future__ import annotations
-
 import itertools
 import random
 from collections.abc import Iterator

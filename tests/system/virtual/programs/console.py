@@ -1,7 +1,5 @@
 """The console's real connection and model on the virtual cluster, without a screen."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager

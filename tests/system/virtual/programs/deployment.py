@@ -1,7 +1,5 @@
 """Applies a version of the service with `up`, `service update` or `stack deploy`."""
 
-from __future__ import annotations
-
 import json
 import shlex
 

@@ -1,7 +1,5 @@
 """Simulated programs whose code the test edits while they run, as under a reloader."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import trio

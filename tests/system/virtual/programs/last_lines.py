@@ -1,7 +1,5 @@
 """Checks that a waiting command's last line agrees with the next `status`. It imports no code of the product."""
 
-from __future__ import annotations
-
 import re
 
 from tests.system.virtual.commands import Result

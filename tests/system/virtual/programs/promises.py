@@ -1,7 +1,5 @@
 """Checks what the commands say against what the processes did. It imports no code of the product."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

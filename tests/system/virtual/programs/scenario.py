@@ -1,7 +1,5 @@
 """Plays one case: apply the program, take the next step, remove the cause, and apply once more."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

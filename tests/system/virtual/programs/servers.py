@@ -3,8 +3,6 @@
 The observer uses no code of the product to find out what works.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager

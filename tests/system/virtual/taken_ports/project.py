@@ -1,7 +1,5 @@
 """A project with a database and its callers, and another server that takes the database's port."""
 
-from __future__ import annotations
-
 from tests.system.virtual.projects import compose
 from tests.system.virtual.tasks import TaskProcess
 from tests.system.virtual.world import World

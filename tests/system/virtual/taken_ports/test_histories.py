@@ -4,8 +4,6 @@ After each step, no process has started with that server's address unless the st
 run at most once. If nothing is in its way, `up` succeeds and every process has the file's release.
 """
 
-from __future__ import annotations
-
 import random
 
 import pytest

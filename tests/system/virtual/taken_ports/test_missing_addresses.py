@@ -1,7 +1,5 @@
 """The advice to use --free-ports names the processes whose address would not follow the port."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.system.virtual.projects import compose

@@ -1,7 +1,5 @@
 """A process that was held back starts with the addresses of now, however `db` has moved in the meantime."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """The user follows the advice for a taken port, and may forget an address."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """Another program holds the port of `db`. A process starts on that program only if the user has asked for it."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 
