@@ -10,7 +10,7 @@ from swarmtui.client.proxy import BlockingProxy
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Generator
     from pathlib import Path
-    from typing import Any, Concatenate, ParamSpec, TypeVar
+    from typing import Any, Concatenate
 
     from swarmtui.client.cluster import Cluster
     from swarmtui.client.kv import Keys
@@ -24,13 +24,11 @@ if TYPE_CHECKING:
     from swarmtui.objects.manifest import Manifest
     from swarmtui.objects.records import Config, Secret
 
-    P = ParamSpec("P")
-    T = TypeVar("T")
-    Method = Callable[Concatenate[Any, P], T]
+    type Method[**P, T] = Callable[Concatenate[Any, P], T]
 
-    def _call(method: Method[P, Awaitable[T]]) -> Method[P, T]: ...
-    def _stream(method: Method[P, AsyncIterator[T]]) -> Method[P, Generator[T]]: ...
-    def _lock(method: Method[P, AsyncLock]) -> Method[P, BlockingLock]: ...
+    def _call[**P, T](method: Method[P, Awaitable[T]]) -> Method[P, T]: ...
+    def _stream[**P, T](method: Method[P, AsyncIterator[T]]) -> Method[P, Generator[T]]: ...
+    def _lock[**P](method: Method[P, AsyncLock]) -> Method[P, BlockingLock]: ...
 
     class BlockingKeys:
         get = _call(Lookups.get)

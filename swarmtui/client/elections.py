@@ -1,7 +1,6 @@
 """Waits out an election for a read that cannot be stale, and tells an outage from a cluster that is only slow."""
 
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 import trio
 
@@ -18,10 +17,8 @@ RETRY_S = 0.1
 OUTAGE_CHECK_S = 0.5
 NO_LEADER_MESSAGE = "the swarm does not have a leader; see: swarmtui status"
 
-T = TypeVar("T")
 
-
-async def read_consistent(read: Callable[..., Awaitable[T]], *names: str, **filters: str) -> T:
+async def read_consistent[T](read: Callable[..., Awaitable[T]], *names: str, **filters: str) -> T:
     """Call `read` linearizably, waiting out an election. Raises NoQuorum or NoLeader after a timeout."""
     began = trio.current_time()
     while True:

@@ -6,7 +6,7 @@ reference is *bound* when it has the ID of one such record (`objects.secret_refe
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import attrs
 
@@ -33,13 +33,12 @@ from swarmtui.objects.updates import apply_resume, with_spec
 if TYPE_CHECKING:
     from swarmtui.storage.secrets_key import Keyring
 
-V = TypeVar("V", bound=Secret | Config)
 Data = bytes | bytearray | str
 
 SERVICES_PER_TRANSACTION_MAX = 20
 
 
-class Values(Generic[V]):
+class Values[V: Secret | Config]:
     """`cluster.secrets` and `cluster.configs`: manage secrets and configs by name or ID. Strings become UTF-8."""
 
     def __init__(self, state: ReplicatedState, cls: type[V]) -> None:
@@ -230,7 +229,7 @@ def read_keyring(connections: NodeConnections) -> Keyring:
     return keyring
 
 
-def find_value(kind: str, argument: str, values: Sequence[V]) -> V:
+def find_value[V: Secret | Config](kind: str, argument: str, values: Sequence[V]) -> V:
     """Return the value with this name, ID or unique ID prefix. Raises Refused."""
     matches = [value for value in values if value.name.lower() == argument.lower()]
     matches = matches or [value for value in values if argument and value.id.startswith(argument)]
@@ -271,7 +270,7 @@ def _has_same_content(stored: Secret | Config, new: Secret | Config) -> bool:
     return (stored.data, stored.labels) == (new.data, new.labels)
 
 
-def _next_generation(generations: Sequence[V], record: V) -> V:
+def _next_generation[V: Secret | Config](generations: Sequence[V], record: V) -> V:
     return attrs.evolve(record, generation=generations[-1].generation + 1) if generations else record
 
 

@@ -9,17 +9,15 @@ That task also closes the generator, because trio warns about one that is left t
 from collections import deque
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing, suppress
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import trio
 
 from swarmtui.client.errors import closed_error
 from swarmtui.client.routing.connections import NodeConnections
 
-T = TypeVar("T")
 
-
-class Stream(AsyncGenerator[T]):
+class Stream[T](AsyncGenerator[T]):
     """Yields the items of `batches`. Dropping the last reference to it closes it."""
 
     def __init__(self, connections: NodeConnections, batches: AsyncGenerator[Sequence[T]]) -> None:
@@ -58,7 +56,7 @@ class Stream(AsyncGenerator[T]):
             self._token.run_sync_soon(self._fetcher.scope.cancel)
 
 
-class _Fetcher(Generic[T]):
+class _Fetcher[T]:
     """The part of a stream that its task uses. It does not refer to the stream, which can therefore be collected."""
 
     def __init__(self, connections: NodeConnections, batches: AsyncGenerator[Sequence[T]]) -> None:
@@ -124,7 +122,7 @@ class _Fetcher(Generic[T]):
                 await self._task_ended.wait()
 
 
-async def one_per_batch(items: AsyncGenerator[T]) -> AsyncGenerator[Sequence[T]]:
+async def one_per_batch[T](items: AsyncGenerator[T]) -> AsyncGenerator[Sequence[T]]:
     async with aclosing(items):
         async for item in items:
             yield (item,)

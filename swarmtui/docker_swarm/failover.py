@@ -11,7 +11,6 @@ import itertools
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from http import HTTPStatus
-from typing import TypeVar
 
 import trio
 
@@ -34,8 +33,6 @@ from swarmtui.docker_swarm.records import read_cluster
 from swarmtui.docker_swarm.split_check import SplitCheck
 from swarmtui.objects.records import Cluster
 from swarmtui.util.exception_groups import open_unwrapping_nursery
-
-T = TypeVar("T")
 
 OVERDUE_S = 0.75  # a read that takes this long starts a search
 OPEN_LEADERLESS_S = 8.0  # how long the other contexts have at the start, once a manager has answered without a leader
@@ -142,7 +139,7 @@ class Failover:
         finally:
             await self._close_unused_connections()
 
-    async def read(self, request: Callable[[SwarmEngine], Awaitable[T]], *, verifies: bool = True) -> T:
+    async def read[T](self, request: Callable[[SwarmEngine], Awaitable[T]], *, verifies: bool = True) -> T:
         """Run a request that is safe to repeat. With `verifies`, a new manager or connection is verified first."""
         if len(self.engines) == 1:
             return await request(self.current)
@@ -224,7 +221,7 @@ class Failover:
         if engine is self.current:
             self._in_use.record_check(has_passed=True)
 
-    async def _read_or_search(
+    async def _read_or_search[T](
         self, in_use: _InUse, request: Callable[[SwarmEngine], Awaitable[T]], verifies: bool
     ) -> T:
         """Try the read on one engine. Search while it is overdue, and before raising its failure."""

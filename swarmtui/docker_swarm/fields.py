@@ -2,10 +2,7 @@
 
 import enum
 from datetime import datetime
-from typing import Any, TypeVar
-
-T = TypeVar("T")
-E = TypeVar("E", bound=enum.StrEnum)
+from typing import Any
 
 _TYPE_NAMES = {
     str: "a string",
@@ -39,7 +36,7 @@ class JsonFields:
     def raw_value(self, name: str) -> Any:
         return self._values.get(name.lower())
 
-    def get(self, name: str, default: T) -> T:
+    def get[T](self, name: str, default: T) -> T:
         """Return the field if it has the type of `default`, or else `default`."""
         return self._value_or_default(name, self.raw_value(name), default)
 
@@ -55,7 +52,7 @@ class JsonFields:
     def object_list(self, name: str) -> list[JsonFields]:
         return [JsonFields(item, self._strict, f"{self._path}{name}.") for item in self.get(name, list[Any]())]
 
-    def choice(self, name: str, default: E) -> E:
+    def choice[E: enum.StrEnum](self, name: str, default: E) -> E:
         """Return the field as a member of the enum that `default` belongs to, or `default` if it is missing."""
         word = self.text(name).lower()
         try:
@@ -67,7 +64,7 @@ class JsonFields:
     def time(self, name: str) -> float:
         return parse_time(self.text(name))
 
-    def _value_or_default(self, name: str, value: Any, default: T) -> T:
+    def _value_or_default[T](self, name: str, value: Any, default: T) -> T:
         result: T = value
         if type(value) is type(default) or (type(value), type(default)) == (int, float):
             return result

@@ -11,7 +11,7 @@ import itertools
 import math
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
-from typing import NoReturn, TypeVar
+from typing import NoReturn
 
 import attrs
 import trio
@@ -23,8 +23,6 @@ from swarmtui.docker_swarm.errors import NoSwarmLeader, SwarmError, SwarmUnreach
 from swarmtui.docker_swarm.snapshot import Snapshot, SnapshotBuilder
 from swarmtui.objects.events import Event
 from swarmtui.util.exception_groups import open_unwrapping_nursery
-
-T = TypeVar("T")
 
 
 class PollState(enum.StrEnum):
@@ -144,7 +142,7 @@ class SwarmPoller:
             await self._timed_request("info", swarm.verify())
         return with_end_causes(builder.build(swarm.cluster, swarm.now()), swarm.container_ends)
 
-    async def _timed_request(self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
+    async def _timed_request[T](self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
         """Await a request, and diagnose it if it is overdue. Without a leader, Docker takes 20 s to return an error.
 
         The limit depends on how long the last request of this `name` took. If `is_typical` is false, this request's
@@ -225,7 +223,9 @@ class SwarmPoller:
             await trio.sleep(pause_s)
 
 
-async def _await_with_overdue_action(request: Awaitable[T], limit_s: float, action: Callable[[], Awaitable[None]]) -> T:
+async def _await_with_overdue_action[T](
+    request: Awaitable[T], limit_s: float, action: Callable[[], Awaitable[None]]
+) -> T:
     """Await the request, and run `action` if it is late. Cancelling the request instead would close its connection."""
 
     async def act_when_overdue() -> None:

@@ -8,15 +8,13 @@ import ipaddress
 import re
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.image_reference import is_image_reference
 from swarmtui.objects.constraints import why_docker_refuses
 from swarmtui.objects.notations import check_name
 from swarmtui.project.export.docker_templates import is_docker_template
-
-H = TypeVar("H", bound=Hashable)
 
 NANO_CPUS_MIN = 10**6
 MEMORY_BYTES_MIN = 4 * 1024 * 1024
@@ -174,7 +172,7 @@ def _is_set_below(amount: int, minimum: int) -> bool:
     return amount != 0 and amount < minimum
 
 
-def _repeated(items: Iterable[H]) -> list[H]:
+def _repeated[H: Hashable](items: Iterable[H]) -> list[H]:
     return [item for item, count in Counter(items).items() if count > 1]
 
 

@@ -6,7 +6,6 @@ A handshake costs only milliseconds and calls are rare, so only the record watch
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TypeVar
 
 import trio
 
@@ -21,8 +20,6 @@ from swarmtui.wire.certificates import Credentials
 from swarmtui.wire.dial import DialFailed, dial
 from swarmtui.wire.rpc import Caller, CallFailed
 from swarmtui.wire.task_calls import SignalTask
-
-T = TypeVar("T")
 
 DIAL_TIMEOUT_S = 2.0
 CALL_TIMEOUT_S = 2.0
@@ -125,7 +122,7 @@ class NodeClient:
 
         return await self._call_over_new_connection(node, send_call)
 
-    async def _call_over_new_connection(self, node: NodeEntry, use: Callable[[Caller], Awaitable[T]]) -> T:
+    async def _call_over_new_connection[T](self, node: NodeEntry, use: Callable[[Caller], Awaitable[T]]) -> T:
         """Connect to the node, run `use` with the connection, and close it. Raises NodeCallFailed."""
         try:
             connection = await dial(node.address, self._credentials, node.id, timeout_s=DIAL_TIMEOUT_S)

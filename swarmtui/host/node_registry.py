@@ -1,7 +1,6 @@
 """Adds, removes and readdresses local nodes. Changes are made one at a time, and saved before any node is notified."""
 
 from collections.abc import Awaitable, Callable
-from typing import TypeVar, TypeVarTuple
 
 import trio
 
@@ -19,9 +18,6 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import ForgetNode, MakeNode, MoveNode, Power
-
-T = TypeVar("T")
-Arguments = TypeVarTuple("Arguments")
 
 
 class NodeRegistry:
@@ -87,7 +83,9 @@ class NodeRegistry:
 
     # --------------------------------------------------------------------------------------------------------- commands
 
-    async def _change_files(self, change: Callable[[Layout, Manifest, *Arguments], T], *arguments: *Arguments) -> T:
+    async def _change_files[*Arguments, T](
+        self, change: Callable[[Layout, Manifest, *Arguments], T], *arguments: *Arguments
+    ) -> T:
         """Run a function of `node_directories` in a thread, because its many fsyncs would stall published ports."""
         async with self.files_lock:
             return await run_in_thread(change, self.layout, self.manifest, *arguments)

@@ -4,7 +4,7 @@ import re
 import shlex
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import attrs
 import tomli_w
@@ -41,7 +41,6 @@ from swarmtui.parsing.toml import key_lines, line_of, read_toml
 from swarmtui.project.cluster_file import ERRORS_MAX, ClusterFile, parse_cluster_file
 from swarmtui.util.screen_text import one_line
 
-T = TypeVar("T")
 CheckCommand = Callable[[Sequence[str]], None]
 """A function that raises ValueError if the arguments are not a command that a lesson may run."""
 
@@ -358,7 +357,7 @@ def _require_keys(table: FileTable, *keys: str) -> None:
             table.refuse(key, "is missing")
 
 
-def _list_reader(reader: Callable[[str], T]) -> Callable[[Any], tuple[T, ...]]:
+def _list_reader[T](reader: Callable[[str], T]) -> Callable[[Any], tuple[T, ...]]:
     """Return a reader for one value or a list of them."""
 
     def read(value: Any) -> tuple[T, ...]:

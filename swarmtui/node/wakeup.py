@@ -1,10 +1,6 @@
 """Two synchronization primitives: a coalescing wake-up signal and a one-shot promise."""
 
-from typing import Generic, TypeVar
-
 import trio
-
-T = TypeVar("T")
 
 
 class Wakeup:
@@ -29,7 +25,7 @@ class Wakeup:
         self._event = trio.Event()
 
 
-class Promise(Generic[T]):
+class Promise[T]:
     """A value that is set once and can be awaited. Later attempts to set it are ignored."""
 
     __slots__ = ("_event", "_value")

@@ -7,7 +7,7 @@ a record by ID, so a new value outdates tasks like any other spec change, and a 
 import posixpath
 import re
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
 import attrs
 from msgspec import Struct
@@ -15,8 +15,6 @@ from msgspec import Struct
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.specs import ContainerSpec, FileReference, ServiceSpec
-
-V = TypeVar("V", bound=Secret | Config)
 
 SECRET = Secret.TABLE
 CONFIG = Config.TABLE
@@ -85,7 +83,7 @@ def without_values(spec: ContainerSpec) -> ContainerSpec:
     return attrs.evolve(spec, secrets=secrets, configs=configs)
 
 
-def newest_by_name(values: Iterable[V]) -> dict[tuple[str, str], V]:
+def newest_by_name[V: Secret | Config](values: Iterable[V]) -> dict[tuple[str, str], V]:
     """Return the newest generation of each value, keyed by kind and lowercase name."""
     return {(value.TABLE, value.name.lower()): value for value in sorted(values, key=lambda value: value.generation)}
 

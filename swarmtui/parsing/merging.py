@@ -10,12 +10,10 @@ or includes the result does not inherit them.
 import posixpath
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import TypeVar
 
 from swarmtui.parsing.located import Located, Merge, locate
 from swarmtui.parsing.tables import is_false
 
-T = TypeVar("T")
 KeyPath = tuple[str, ...]
 Rule = Callable[[Located, Located, KeyPath], Located]
 
@@ -96,7 +94,7 @@ def _merge(base: Located, later: Located, path: KeyPath) -> Located:
     return base if later.value is None else rule(base, later, path)
 
 
-def find_by_path(table: Mapping[str, T], path: KeyPath) -> T | None:
+def find_by_path[T](table: Mapping[str, T], path: KeyPath) -> T | None:
     """Return the table's entry whose pattern matches `path`. A `*` matches any one key.
 
     A job has the keys of a service, so the patterns of `services` match it too.
@@ -217,7 +215,7 @@ def _plain_value_at(located: Located, key: str) -> object:
     return item.plain() if item else None
 
 
-def _rules_for_service_keys(rule: T, *keys: str) -> dict[str, T]:
+def _rules_for_service_keys[T](rule: T, *keys: str) -> dict[str, T]:
     return {f"services.*.{key}": rule for key in keys}
 
 

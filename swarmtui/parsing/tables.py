@@ -10,13 +10,10 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import date, time
 from functools import cached_property, partial
-from typing import Any, TypeVar
+from typing import Any
 
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.suggestions import did_you_mean
-
-T = TypeVar("T")
-E = TypeVar("E", bound=enum.Enum)
 
 MISSING: Any = object()
 NESTING_MAX = 50  # depth of tables and lists in a file
@@ -152,7 +149,7 @@ class FileTable:
         """Return the key's value as it was parsed, without checking its type."""
         return self._values.get(key, default)
 
-    def read(self, key: str, reader: Callable[[Any], T], default: T = MISSING) -> T:
+    def read[T](self, key: str, reader: Callable[[Any], T], default: T = MISSING) -> T:
         """Return the value converted by `reader`. If it raises ValueError, record the error and return `default`.
 
         Without a default, a missing or invalid value raises InvalidClusterFile.
@@ -178,7 +175,7 @@ class FileTable:
     def flag(self, key: str, default: bool) -> bool:
         return self.read(key, as_flag, default)
 
-    def choice(self, key: str, choices: type[E], default: E) -> E:
+    def choice[E: enum.Enum](self, key: str, choices: type[E], default: E) -> E:
         return self.read(key, lambda value: as_choice(value, choices), default)
 
     def pairs(self, key: str) -> dict[str, str]:
@@ -229,7 +226,7 @@ def as_integer(value: Any, low: int, high: int) -> int:
     return number
 
 
-def as_choice(value: Any, choices: type[E]) -> E:
+def as_choice[E: enum.Enum](value: Any, choices: type[E]) -> E:
     """Convert a case-insensitive string to a member of the enum."""
     try:
         return choices(value.strip().lower() if isinstance(value, str) else value)

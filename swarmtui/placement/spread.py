@@ -7,15 +7,13 @@ leaf, nodes are ranked by fewest recent failures, then fewest tasks of the servi
 
 import heapq
 from collections.abc import Callable, Iterable, Sequence
-from typing import Generic, TypeVar
 
 from msgspec import Struct
 
-N = TypeVar("N")
 Rank = tuple[int, ...]
 
 
-class _Leaf(Struct, Generic[N], eq=False):
+class _Leaf[N](Struct, eq=False):
     """A heap of the nodes that share one combination of labels, best first.
 
     Placing a task can only worsen a node's rank, so it is enough to refresh the rank of the node at the top.
@@ -46,7 +44,7 @@ class _Leaf(Struct, Generic[N], eq=False):
         return self.heap[0][2]
 
 
-class _Branch(Struct, Generic[N], eq=False):
+class _Branch[N](Struct, eq=False):
     """One placement preference, with a child for each value of its label. `total` counts the service's tasks below."""
 
     children: dict[str, _Branch[N] | _Leaf[N]]
@@ -79,7 +77,7 @@ class _Branch(Struct, Generic[N], eq=False):
         return node
 
 
-def spread_tasks(
+def spread_tasks[N](
     count: int,
     nodes: Sequence[N],
     *,
@@ -104,7 +102,7 @@ def spread_tasks(
     return count
 
 
-def _build_tree(
+def _build_tree[N](
     nodes: Iterable[tuple[int, N]],
     levels: Sequence[Callable[[N], str]],
     rank: Callable[[N], Rank],

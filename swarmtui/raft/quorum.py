@@ -7,11 +7,8 @@ with a naive implementation (see openraft#1802).
 
 import enum
 from collections.abc import Collection, Mapping
-from typing import TypeVar
 
 import attrs
-
-Number = TypeVar("Number", int, float)
 
 
 class Tally(enum.Enum):
@@ -45,7 +42,7 @@ class Quorum:
         """The size of a majority as text: `3`, or `2 and 3` in a joint configuration."""
         return " and ".join(str(majority(len(half))) for half in self.voter_sets)
 
-    def majority_value(self, values: Mapping[str, Number], default: Number) -> Number:
+    def majority_value[Number: (int, float)](self, values: Mapping[str, Number], default: Number) -> Number:
         """Return the highest value that a majority of each voter set has reached. Missing voters have `default`."""
         value = _majority_value(self.voters, values, default)
         return min(value, _majority_value(self.outgoing, values, default)) if self.outgoing else value
@@ -62,7 +59,9 @@ class Quorum:
         return Tally.PENDING if Tally.PENDING in outcomes else Tally.WON
 
 
-def _majority_value(ids: tuple[str, ...], values: Mapping[str, Number], default: Number) -> Number:
+def _majority_value[Number: (int, float)](
+    ids: tuple[str, ...], values: Mapping[str, Number], default: Number
+) -> Number:
     ranked = sorted([values.get(id, default) for id in ids], reverse=True)
     return ranked[len(ids) // 2]
 

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from queue import SimpleQueue
-from typing import Any, TypeVar
+from typing import Any
 
 import attrs
 import outcome
@@ -22,7 +22,6 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 log = logging.getLogger("swarmtui.storage")
 
-T = TypeVar("T")
 
 THREAD_RETRY_S = 0.5  # before retrying when no thread can be started
 JOBS_MAX = 1024  # queued or running
@@ -116,7 +115,7 @@ class DiskWorker:
         """The number of unfinished jobs."""
         return self._waiting
 
-    async def run(self, work: Callable[..., T], *arguments: Any) -> T:
+    async def run[T](self, work: Callable[..., T], *arguments: Any) -> T:
         """Run `work` on the thread after all earlier jobs, and return its result or raise its exception.
 
         If the caller is cancelled, the job still runs and its result is dropped. Raises DiskOverloaded.

@@ -6,19 +6,16 @@ how a refused transaction is rolled back.
 
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from itertools import chain
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, cast
 
 from swarmtui.objects.records import Cluster, Config, KeyValue, Lease, Node, Record, Secret, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.store.shards import FrozenShards, Shards
 
-R = TypeVar("R", bound=Record)
-V = TypeVar("V", Secret, Config)
-
 KV = KeyValue.TABLE
 
 
-class Table(Generic[R]):
+class Table[R: Record]:
     """Records keyed by ID."""
 
     def __init__(self, name: str) -> None:
@@ -55,7 +52,7 @@ class Table(Generic[R]):
             self.write(None, record)
 
 
-class NamedTable(Table[R]):
+class NamedTable[R: Record](Table[R]):
     """A table whose records have unique, case-insensitive names."""
 
     def __init__(self, name: str) -> None:
@@ -84,7 +81,7 @@ def _name(record: Record) -> str:
     return cast(Service, record).name
 
 
-class ValueTable(Table[V]):
+class ValueTable[V: (Secret, Config)](Table[V]):
     """Secrets or configs. Each name has one record per generation."""
 
     def _records_named(self, name: str) -> Iterator[V]:
@@ -140,7 +137,7 @@ class ServiceTable(NamedTable[Service]):
         return super().uniqueness_error(record)
 
 
-class Index(Generic[R]):
+class Index[R: Record]:
     """A secondary index: records grouped by a key."""
 
     def __init__(self) -> None:

@@ -5,15 +5,11 @@ better than failing.
 """
 
 from collections.abc import Callable
-from typing import TypeVar, TypeVarTuple
 
 import trio
 
-T = TypeVar("T")
-Arguments = TypeVarTuple("Arguments")
 
-
-async def run_in_thread(function: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
+async def run_in_thread[*Arguments, T](function: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
     """Like `trio.to_thread.run_sync`, but run inline if no thread can be started. Use it only for short work."""
     was_called = False
 

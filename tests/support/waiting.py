@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 import pytest
 import trio
@@ -10,14 +9,13 @@ import trio.testing
 
 from tests.support.last_seen import last_seen
 
-T = TypeVar("T")
 FIRST_INTERVAL_S, INTERVAL_MAX_S = 0.02, 0.3  # the interval doubles, because a poll may contact every node
 TRIO_INTERVAL_S = 0.005
 PATIENCE_S = 30.0  # ends a wait for an event that never comes; it says nothing about how soon the event is due
 FOREVER_S = 3600.0  # for a timeout of the product that a test must not reach
 
 
-def wait_for(
+def wait_for[T](
     poll: Callable[[], T], what: str, timeout_s: float = PATIENCE_S, interval_max_s: float = INTERVAL_MAX_S
 ) -> T:
     """Block until `poll` returns something true, and return it."""
@@ -30,7 +28,7 @@ def wait_for(
     return seen
 
 
-async def until(
+async def until[T](
     poll: Callable[[], T], what: str = "the condition", timeout_s: float = PATIENCE_S, *, settle: bool = False
 ) -> T:
     """Wait in trio until `poll` returns something true, and return it. `settle` polls only when all tasks are idle."""

@@ -1,7 +1,6 @@
 """Waits for an unreachable engine, and says so in the task's status."""
 
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 import trio
 
@@ -9,12 +8,10 @@ from swarmtui.agent.task.executor import OnProgress
 from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Engine, EngineAway
 
-T = TypeVar("T")
-
 ENGINE_RETRY_S = 0.5
 
 
-async def retry_while_engine_down(engine: Engine, on_progress: OnProgress, work: Callable[[], Awaitable[T]]) -> T:
+async def retry_while_engine_down[T](engine: Engine, on_progress: OnProgress, work: Callable[[], Awaitable[T]]) -> T:
     """Call `work` until it no longer raises EngineAway, and return its result. Report the outage and its end."""
     is_reported = False
     while True:

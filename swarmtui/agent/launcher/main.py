@@ -38,9 +38,7 @@ FDS_PER_REQUEST_MAX = 2  # descriptors passed with one request
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:  # Importing typing would double the launcher's start-up time.
-    from typing import TypeVar
-
-    T = TypeVar("T")
+    pass
 
 
 class BadRequest(Exception):
@@ -120,7 +118,7 @@ class LauncherRequest:
     def wants_attach_socket(self) -> bool:
         return bool(self._frame.get("attach"))
 
-    def _require(self, key: str, kind: type[T]) -> T:
+    def _require[T](self, key: str, kind: type[T]) -> T:
         value = self._frame.get(key)
         if not isinstance(value, kind):
             raise BadRequest(f"{key} is missing or not of type {kind.__name__}")

@@ -8,7 +8,6 @@ import os
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TypeVar
 
 import psutil
 from msgspec import Struct
@@ -29,8 +28,6 @@ ENGINE_CLIENTS = frozenset({"docker", "docker-compose", "com.docker.cli", "podma
 
 _STATES: dict[str, int] = {psutil.CONN_LISTEN: TCP_LISTEN, psutil.CONN_ESTABLISHED: TCP_ESTABLISHED}
 _ANY_INODE = 1  # psutil reports none, but each socket that it lists is open in a process
-
-T = TypeVar("T")
 
 
 class TaskListeners:
@@ -109,7 +106,7 @@ def may_listen_unseen(task_pid: int) -> bool:
     return paths is None or bool(paths)
 
 
-def _read_each(pids: Iterable[int], read: Callable[[psutil.Process], Iterable[T]]) -> list[T] | None:
+def _read_each[T](pids: Iterable[int], read: Callable[[psutil.Process], Iterable[T]]) -> list[T] | None:
     """Return all that `read` finds in the live processes, or None if one of them may have sockets that it misses."""
     found: list[T] = []
     for pid in pids:

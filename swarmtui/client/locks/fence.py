@@ -9,7 +9,6 @@ import sys
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TypeVar
 
 import attrs
 import trio
@@ -18,8 +17,6 @@ from msgspec import Struct
 from swarmtui.client.errors import LockLost
 from swarmtui.client.locks.handled_errors import handled_errors
 from swarmtui.client.locks.lease import LockLease
-
-T = TypeVar("T")
 
 
 @attrs.frozen
@@ -101,7 +98,7 @@ def guarding_fences() -> Sequence[Fence]:
     return [block.fence for block in blocks]
 
 
-async def run_guarded_by(fences: Sequence[Fence], work: Callable[[], Awaitable[T]]) -> T:
+async def run_guarded_by[T](fences: Sequence[Fence], work: Callable[[], Awaitable[T]]) -> T:
     """Run a call of another thread with the fences that guard it there. It must have a task of its own."""
     _ENTERED.set(tuple(_Block(fence) for fence in fences))
     return await work()

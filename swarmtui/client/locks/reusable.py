@@ -10,14 +10,11 @@ import threading
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from functools import wraps
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 import trio
 
 from swarmtui.client.locks.fence import Fence
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 IN_USE = "this lock object is already in use; to wait for the lock in another thread or task, call kv.lock there too"
 
@@ -53,7 +50,7 @@ class AsyncLock:
         finally:
             self._block = None
 
-    def __call__(self, function: Callable[P, Awaitable[T]]) -> Callable[P, Coroutine[Any, Any, T]]:
+    def __call__[**P, T](self, function: Callable[P, Awaitable[T]]) -> Callable[P, Coroutine[Any, Any, T]]:
         @wraps(function)
         async def with_lock(*args: P.args, **kwargs: P.kwargs) -> T:
             async with self._make_block():
@@ -97,7 +94,7 @@ class BlockingLock:
         finally:
             self._block = None
 
-    def __call__(self, function: Callable[P, T]) -> Callable[P, T]:
+    def __call__[**P, T](self, function: Callable[P, T]) -> Callable[P, T]:
         if kind := _kind_with_later_body(function):
             problem = f"the lock would be released before the body of this {kind} runs"
             raise TypeError(f"{problem}; take the lock in the body instead")

@@ -1,14 +1,11 @@
 """Collects the requests that concurrent tasks make into batches, so that a thousand requests cost a few calls."""
 
 from collections.abc import Awaitable, Callable
-from typing import Generic, TypeVar
 
 import trio
 
-T = TypeVar("T")
 
-
-class Coalescer(Generic[T]):
+class Coalescer[T]:
     """Runs `send` on each batch, in a new task of `nursery`.
 
     A batch stays open until its task starts. trio first runs every task that is already runnable, so their requests

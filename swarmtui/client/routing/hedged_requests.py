@@ -6,7 +6,6 @@ Any other is *silent*, and is waited for only as long as no manager has responde
 """
 
 from collections.abc import Awaitable, Callable
-from typing import Generic, TypeVar
 
 import attrs
 import trio
@@ -17,8 +16,6 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 QUIET_S = 0.25  # the other managers are tried after the first has been quiet for this long
 SILENT_S = 0.3  # a manager that does not answer a status request in this time is treated as paused
-
-T = TypeVar("T")
 
 
 async def wait_until_unresponsive(connections: NodeConnections, node: str) -> None:
@@ -39,7 +36,7 @@ async def _wait_until_quiet(connections: NodeConnections, node: str) -> None:
 
 
 @attrs.define(eq=False)
-class HedgedRequest(Generic[T]):
+class HedgedRequest[T]:
     """One request to the managers.
 
     `ask` sends it to the named manager and returns the response or None. `is_enough` says whether a response is

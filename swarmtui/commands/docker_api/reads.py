@@ -3,7 +3,7 @@
 import re
 from collections.abc import Sequence
 from http import HTTPStatus
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from swarmtui.client.errors import Conflict
 from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json
@@ -20,15 +20,12 @@ class Named(Protocol):
     def name(self) -> str: ...
 
 
-N = TypeVar("N", bound=Named)
-
-
 async def read_tables(context: Context, *tables: str, service_id: str = "") -> TableSnapshot:
     """Read the tables once there is a leader. Fails without a quorum, as the API cannot mark a result as stale."""
     return await fetch(context, *tables, service_id=service_id, consistent=True)
 
 
-def find_object(kind: str, name_or_id: str, objects: Sequence[N]) -> N:
+def find_object[N: Named](kind: str, name_or_id: str, objects: Sequence[N]) -> N:
     """Find one object by ID, then by name, then by ID prefix. Raises ApiError."""
     matches = (
         [candidate for candidate in objects if candidate.id == name_or_id]

@@ -5,7 +5,7 @@ import os
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 import attrs
 from msgspec import Struct
@@ -21,13 +21,6 @@ if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine
     from swarmtui.docker_swarm.client import DockerSwarm
     from swarmtui.wire.node_calls import Consistency, Records
-
-if TYPE_CHECKING:
-    import typing_extensions
-
-    T = typing_extensions.TypeVar("T", default=Any)  # `typing` supports defaults only from Python 3.13
-else:
-    T = TypeVar("T")
 
 
 class Risk(enum.StrEnum):
@@ -61,7 +54,7 @@ class Completes(enum.StrEnum):
     FILE = "file"
 
 
-class Parameter(Struct, Generic[T], frozen=True, kw_only=True):
+class Parameter[T = Any](Struct, frozen=True, kw_only=True):
     """An option, or a positional parameter if it has no `flags`.
 
     `reader` parses an argument, or raises ValueError with a message that describes the valid values.
@@ -90,7 +83,7 @@ class Parameter(Struct, Generic[T], frozen=True, kw_only=True):
         return self.default
 
 
-def positional(
+def positional[T = Any](
     name: str,
     text: str = "",
     *,
@@ -113,7 +106,7 @@ def positional(
     )
 
 
-def option(
+def option[T = Any](
     flags: str,
     text: str,
     *,
@@ -184,17 +177,17 @@ class Arguments(Struct, frozen=True):
     def get_flag(self, name: str) -> bool:
         return bool(self._read(name))
 
-    def get(self, parameter: Parameter[T]) -> T | None:
+    def get[T](self, parameter: Parameter[T]) -> T | None:
         """Return the value, or None if the parameter was omitted."""
         value: T | None = self._read(parameter.name)
         return value
 
-    def value(self, parameter: Parameter[T]) -> T:
+    def value[T](self, parameter: Parameter[T]) -> T:
         """Return the value of a parameter that is required or has a default."""
         value: T = self._read(parameter.name)
         return value
 
-    def repeated(self, parameter: Parameter[T]) -> tuple[T, ...]:
+    def repeated[T](self, parameter: Parameter[T]) -> tuple[T, ...]:
         return tuple(self._read(parameter.name) or ())
 
     def by_name(self, name: str) -> Any:
@@ -202,7 +195,7 @@ class Arguments(Struct, frozen=True):
         value = self._read(name)
         return None if value == () else value
 
-    def if_declared(self, parameter: Parameter[T] | str) -> T | None:
+    def if_declared[T](self, parameter: Parameter[T] | str) -> T | None:
         """Return the value, or None if it was omitted or is not declared, for code that several commands share."""
         name = parameter if isinstance(parameter, str) else parameter.name
         return self.by_name(name) if name in self.values else None

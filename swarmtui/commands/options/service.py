@@ -6,7 +6,7 @@
 import enum
 import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import attrs
 
@@ -37,10 +37,9 @@ from swarmtui.project.compose.resources import parse_pids
 from swarmtui.project.compose.service import ServiceInputs
 
 Spec = ServiceSpec
-E = TypeVar("E", bound=enum.StrEnum)
 
 
-def enum_parser(choices: type[E]) -> Callable[[str], E]:
+def enum_parser[E: enum.StrEnum](choices: type[E]) -> Callable[[str], E]:
     return lambda text: as_choice(text, choices)
 
 

@@ -1,7 +1,6 @@
 """Docker's `--filter key=value`: values of one key are alternatives, but all labels and different keys must match."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import TypeVar
 
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.query.container_state import ContainerState
@@ -18,8 +17,7 @@ VALID_VALUES: Mapping[str, tuple[str, ...]] = {
 }
 """The valid values by filter key. Other values are rejected, because a typo would silently match nothing."""
 
-T = TypeVar("T")
-Match = Callable[[T, str], bool]
+type Match[T] = Callable[[T, str], bool]
 
 
 def parse_filter(text: str) -> tuple[str, str]:
@@ -29,7 +27,9 @@ def parse_filter(text: str) -> tuple[str, str]:
     return key.strip().lower(), value.strip()
 
 
-def apply_filters(objects: Iterable[T], filters: Iterable[tuple[str, str]], matches: Mapping[str, Match[T]]) -> list[T]:
+def apply_filters[T](
+    objects: Iterable[T], filters: Iterable[tuple[str, str]], matches: Mapping[str, Match[T]]
+) -> list[T]:
     """Return the objects that match the filters. Raises WrongUsage for an unknown key or an impossible value."""
     values_by_key: dict[str, list[str]] = {}
     for key, value in filters:

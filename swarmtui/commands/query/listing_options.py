@@ -1,7 +1,6 @@
 """Options and helpers shared by the `ls`, `ps` and `inspect` commands."""
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TypeVar
 
 from swarmtui.commands.framework.command import Arguments, Context, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
@@ -20,8 +19,6 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.slots.account import SlotAccount, account_for_slots
 from swarmtui.objects.slots.crash_loops import find_crash_loop
 from swarmtui.objects.slots.lifecycle import is_runnable
-
-T = TypeVar("T")
 
 FILTER = option("-f --filter", "Filter the output by KEY=VALUE", metavar="FILTER", repeated=True, reader=parse_filter)
 STATUS = option("--status", f"Filter by state: {', '.join(ContainerState)}", metavar="STATE", repeated=True)
@@ -87,7 +84,7 @@ def _describe_crash_loops(slots: Iterable[SlotAccount], now: float) -> dict[str,
     return texts
 
 
-def look_up_all(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], list[str]]:
+def look_up_all[T](words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], list[str]]:
     """Call `find` for each argument. Return the objects found and the error messages."""
     objects: list[T] = []
     missing: list[str] = []

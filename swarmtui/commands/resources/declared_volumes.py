@@ -3,7 +3,6 @@
 import contextlib
 from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
-from typing import TypeVar
 
 import trio
 
@@ -18,10 +17,9 @@ from swarmtui.engine.named_volumes import find_volume
 from swarmtui.objects.specs import Mount
 
 CHECK_LIMIT_S = 10.0
-T = TypeVar("T")
 
 
-async def ask_engine(context: Context, question: Callable[[Engine], Awaitable[T]]) -> T | None:
+async def ask_engine[T](context: Context, question: Callable[[Engine], Awaitable[T]]) -> T | None:
     """Return the engine's answer, or None if it gives none. Each task makes its own checks when it starts."""
     with trio.move_on_after(CHECK_LIMIT_S), contextlib.suppress(NoEngine, TaskUnreachable):
         async with connect_to_engine(find_engine(context.place.environment)) as engine:

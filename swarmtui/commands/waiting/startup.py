@@ -4,7 +4,6 @@ import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
-from typing import TypeVar
 
 import trio
 
@@ -23,7 +22,6 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power
 
-T = TypeVar("T")
 FIRST_POLL_S = 0.01  # a single manager is the leader as soon as it listens
 STARTS_POLL_S = 1.0
 BUSY_HOST_TIMEOUT_S = 20.0  # the host shares the cores with all the nodes that it is starting
@@ -47,7 +45,7 @@ class StartupWait:
         self._entries_left = 0  # to replay, at the last poll
         self.reasons = ["no answer from any node"]  # why the wait is not over yet, for the timeout message
 
-    async def retry_until_reachable(self, request: Callable[[], Awaitable[T]]) -> T:
+    async def retry_until_reachable[T](self, request: Callable[[], Awaitable[T]]) -> T:
         """Call `request` until it no longer fails with a temporary error, and return its result."""
         while True:
             try:

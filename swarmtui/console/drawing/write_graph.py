@@ -3,13 +3,10 @@
 import math
 from collections.abc import Sequence
 from itertools import groupby
-from typing import TypeVar
 
 import attrs
 
 from swarmtui.console.drawing.ink import Line, Span, merge_spans, term_ink
-
-T = TypeVar("T")
 
 BARS = " ▁▂▃▄▅▆▇█"
 SCALE_MIN = 3  # a full bar stands for at least this many writes or connections, so that one does not fill the graph
@@ -76,7 +73,7 @@ def seconds_shown(seconds: int, width: int) -> int:
     return width // math.ceil(width / seconds)
 
 
-def stretch_to_width(seconds: Sequence[T], width: int) -> list[T]:
+def stretch_to_width[T](seconds: Sequence[T], width: int) -> list[T]:
     """Repeat each second for the same number of columns, so that the graph keeps its shape as it scrolls."""
     if width <= 0:
         return []

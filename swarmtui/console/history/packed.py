@@ -7,7 +7,7 @@ import pickle
 import zlib
 from collections.abc import Iterator
 from operator import attrgetter
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, cast
 
 import attrs
 
@@ -17,8 +17,6 @@ from swarmtui.objects.events import Event
 from swarmtui.objects.records import Service, Task
 from swarmtui.wire.message_calls import MessageReport
 from swarmtui.wire.node_calls import LogLine, Mark
-
-T = TypeVar("T")
 
 POINTER_BYTES = 8
 SHARED = (Task, Service)  # these classes are not copied, because they are frozen, large and rarely change
@@ -33,7 +31,7 @@ class _Shared:
     """A placeholder in the pickle. Unpickling replaces it with a lookup in the list of shared objects."""
 
 
-class Packed(Generic[T]):
+class Packed[T]:
     """A value that is pickled and compressed. `size` is its memory use in bytes."""
 
     def __init__(self, value: T) -> None:

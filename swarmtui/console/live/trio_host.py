@@ -10,7 +10,7 @@ handlers conflict. The run must end before the loop closes, so `stop` cancels it
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar
+from typing import Any
 
 import trio
 from outcome import Error, Outcome
@@ -18,7 +18,6 @@ from outcome import Error, Outcome
 STOP_SECONDS = 2.0
 QUEUED_CALLS_MAX = 100  # calls that are queued but not started
 
-T = TypeVar("T")
 Main = Callable[[], Awaitable[None]]
 
 
@@ -98,7 +97,7 @@ class TrioHost:
             if not future.done():
                 future.set_result(value)
 
-    async def call(self, function: Callable[[], Awaitable[T]]) -> T:
+    async def call[T](self, function: Callable[[], Awaitable[T]]) -> T:
         """Run an async function in trio and await its result or exception in asyncio."""
         if self._send is None:
             raise TrioStopped("not connected to the cluster")

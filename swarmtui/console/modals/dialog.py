@@ -1,7 +1,6 @@
 """Provides the base class for dialogs, which dim the screen below them."""
 
 from functools import lru_cache
-from typing import TypeVar
 
 from rich.segment import Segment
 from rich.style import Style
@@ -14,10 +13,8 @@ from textual.strip import Strip
 
 from swarmtui.console.terminal.textual_internals import BaseModalScreen, laid_out_size, render_screen_strips
 
-T = TypeVar("T")
 
-
-class Dialog(BaseModalScreen[T]):
+class Dialog[T](BaseModalScreen[T]):
     """A modal screen that caches the dimmed background. Textual's own dimming takes half of a key press's time."""
 
     def dismiss(self, result: T | None = None) -> AwaitComplete:

@@ -1,16 +1,14 @@
 """Provides the base class for questions, which only a user who could see them can confirm."""
 
 import math
-from typing import ClassVar, TypeVar
+from typing import ClassVar
 
 from textual import events
 
 from swarmtui.console.modals.dialog import Dialog
 
-T = TypeVar("T")
 
-
-class QuestionDialog(Dialog[T]):
+class QuestionDialog[T](Dialog[T]):
     """A dialog that ignores the keys and clicks that arrived before it was drawn, unless they decline it."""
 
     DECLINING_KEYS: ClassVar[tuple[str, ...]] = ()

@@ -4,7 +4,6 @@ from collections import Counter, deque
 from collections.abc import Iterable, Reversible
 from itertools import islice
 from operator import attrgetter
-from typing import TypeVar
 
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.explain.event_fields import brief_text
@@ -16,7 +15,6 @@ EVENTS_MAX = 5000
 MERGED_EVENTS_MAX = 500  # the number of recent events that are searched for repetitions
 
 REORDERED_EVENTS_MAX = 200  # a late event is moved ahead of at most this many others
-T = TypeVar("T")
 
 
 class EventBuffer:

@@ -5,12 +5,11 @@ so older changes are ignored.
 """
 
 from itertools import chain
-from typing import Any, TypeVar
+from typing import Any
 
 from swarmtui.objects.records import Cluster, Node, Record, Service, Task
 from swarmtui.wire.node_calls import RecordsChanged
 
-R = TypeVar("R", bound=Record)
 EVERYTHING = "*"  # the cache key for the records of all tables
 
 
@@ -26,7 +25,7 @@ class RecordCache:
     def __getstate__(self) -> dict[str, object]:
         return {**vars(self), "_cached_records": {}}
 
-    def records_of(self, cls: type[R]) -> tuple[R, ...]:
+    def records_of[R: Record](self, cls: type[R]) -> tuple[R, ...]:
         """Return the records of this class, sorted by ID."""
         if cls.TABLE not in self._cached_records:
             table = self._tables[cls.TABLE]

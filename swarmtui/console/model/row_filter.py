@@ -10,9 +10,6 @@ import warnings
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import lru_cache
-from typing import TypeVar
-
-T = TypeVar("T")
 
 PATTERN_CPU_MAX_S = 0.25  # CPU limit per search, because a pattern such as `(a+)+$` could freeze the console
 _PLAIN = re.compile(r"[\[(]?[\w.:@/=-]*[\])]?")  # `web.1`, `[error]` and `(1)` are not meant as patterns
@@ -34,7 +31,7 @@ class RowFilter:
                 except re.error, OverflowError, RecursionError, ValueError:
                     self.problem = "invalid pattern"
 
-    def select(self, rows: Iterable[T], columns_of: Callable[[T], Iterable[str]]) -> list[T]:
+    def select[T](self, rows: Iterable[T], columns_of: Callable[[T], Iterable[str]]) -> list[T]:
         """Return the matching rows. `^` and `$` match at the ends of each column."""
         if not self._words:
             return list(rows)

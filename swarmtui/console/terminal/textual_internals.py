@@ -3,7 +3,7 @@
 import asyncio
 from collections import deque
 from collections.abc import Callable
-from typing import Any, TypeVar, final
+from typing import Any, final
 
 from rich.console import RenderableType
 from textual import events
@@ -26,7 +26,6 @@ from swarmtui.util.window import window_size
 
 __all__ = ["ChopsUpdate", "CompositorUpdate"]
 
-T = TypeVar("T")
 
 # Both count turns of the event loop.
 QUIET_TURNS = 3  # without a message; enough for a worker to start, or to receive a dialog's result
@@ -184,7 +183,7 @@ class WindowSizeDriver(LinuxDriver):
         return columns, rows
 
 
-class BaseModalScreen(ModalScreen[T]):
+class BaseModalScreen[T](ModalScreen[T]):
     """A modal screen that can refuse input, and skips Textual's redundant second layout for an unchanged size."""
 
     def mark_as_drawn(self, now: float) -> None:

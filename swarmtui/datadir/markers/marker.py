@@ -4,17 +4,16 @@ import json
 import os
 from collections.abc import Callable, Collection
 from pathlib import Path
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from swarmtui.datadir.files import PRIVATE_DIRECTORY
 from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
 from swarmtui.storage.files import replace_file
 
-T = TypeVar("T")
 UNFINISHED = "~"  # ends the name of a file that is being written; no key contains it
 
 
-class Marker(Generic[T]):
+class Marker[T]:
     """A small file that holds one value, or None if it is missing or damaged."""
 
     def __init__(self, path: Path, encode: Callable[[T], bytes], decode: Callable[[bytes], T]) -> None:
@@ -65,7 +64,7 @@ def lines_marker(path: Path) -> Marker[Collection[str]]:
     return Marker(path, lambda lines: "\n".join(lines).encode(), lambda data: data.decode().splitlines())
 
 
-def record_marker(path: Path, kind: type[T]) -> Marker[T]:
+def record_marker[T](path: Path, kind: type[T]) -> Marker[T]:
     return Marker(path, lambda record: encode_json(record).encode(), lambda data: decode_json(data, kind))
 
 

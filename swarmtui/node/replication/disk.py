@@ -11,7 +11,6 @@ the disk as slow.
 from collections import deque
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import TypeVar, TypeVarTuple
 
 import outcome
 import trio
@@ -24,9 +23,6 @@ from swarmtui.storage.errors import DiskRefuses
 from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.snapshots import SnapshotFiles
 from swarmtui.storage.worker import DiskWorker
-
-T = TypeVar("T")
-Arguments = TypeVarTuple("Arguments")
 
 RETRY_FIRST_S = 0.01  # the retry delay doubles from this up to RETRY_MAX_S
 RETRY_MAX_S = 1.0
@@ -161,7 +157,7 @@ class Disk:
             self._is_busy = False
             self._start_queued_writes()
 
-    async def run_with_retries(self, work: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
+    async def run_with_retries[*Arguments, T](self, work: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
         """Run `work` on the disk thread, and retry it after each temporary error."""
         pause_s = RETRY_FIRST_S
         while True:

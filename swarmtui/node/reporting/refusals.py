@@ -1,7 +1,5 @@
 """Reports refused connections and Raft messages as rate-limited events."""
 
-from typing import TypeVar
-
 import attrs
 import trio
 
@@ -15,8 +13,6 @@ from swarmtui.wire.admission import RefusedInput
 
 EVENTS_PER_SECOND_MAX = 10
 SAME_REASON_S = 10.0  # between events for the same reason, since a refused peer keeps retrying
-
-ReasonT = TypeVar("ReasonT", bound=Reason)
 
 
 class Refusals:
@@ -47,7 +43,7 @@ class Refusals:
         )
 
 
-def with_reason(data: ReasonT, why: Why | None) -> ReasonT:
+def with_reason[ReasonT: Reason](data: ReasonT, why: Why | None) -> ReasonT:
     """Add a Raft reason to an event's data: its code, its operands and the slow-motion factor."""
     if why is not None:
         pace = _slow_motion_factor(why)

@@ -14,7 +14,7 @@ import enum
 from functools import cache, partial
 from operator import itemgetter
 from types import NoneType, UnionType
-from typing import Any, TypeVar, Union, cast, get_args, get_origin
+from typing import Any, Union, cast, get_args, get_origin
 
 import attrs
 import cattrs
@@ -27,8 +27,6 @@ from swarmtui.objects.operations import Operation, Transaction
 from swarmtui.objects.records import AnyRecord, KeyValue, Service
 from swarmtui.objects.run_state import state_from_flags, with_flags
 from swarmtui.objects.specs import ServiceMode, TaskSpec
-
-T = TypeVar("T")
 
 TAG = "is"
 
@@ -241,7 +239,7 @@ def encode_request(transaction: Transaction | OnePut, session: int, serial: int,
         raise MalformedObject(f"cannot encode Transaction: {error}") from None
 
 
-def decode(data: bytes, cls: type[T]) -> T:
+def decode[T](data: bytes, cls: type[T]) -> T:
     """Decode the result of `encode` as the class or union `cls`. Raises MalformedObject."""
     if cls is Transaction:
         one_put = decode_one_put(data)
@@ -279,7 +277,7 @@ def encode_json(value: object) -> str:
     return msgspec.json.format(msgspec.json.encode(plain(value)), indent=2).decode() + "\n"
 
 
-def decode_json(text: str | bytes, cls: type[T]) -> T:
+def decode_json[T](text: str | bytes, cls: type[T]) -> T:
     """Decode the result of `encode_json`. Raises MalformedObject."""
     try:
         body = msgspec.json.decode(text)

@@ -2,13 +2,12 @@
 
 from collections.abc import Callable
 from functools import cache, lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 import attrs
 import cattrs
 import msgspec
 
-T = TypeVar("T")
 Decoder = Callable[[Any, Any], Any]
 Encoder = Callable[[Any], Any]
 
@@ -16,7 +15,7 @@ SHARED_OBJECTS_MAX = 256  # how many decoded objects `share_equal` keeps
 SHARED_OBJECT_BYTES_MAX = 16 * 1024  # a larger one is not kept
 
 
-class Hooks(dict[Any, T]):
+class Hooks[T](dict[Any, T]):
     """Hooks by class, each made at its first use. Looking one up here is faster than cattrs' dispatch."""
 
     def __init__(self, make: Callable[[Any], T]) -> None:
@@ -56,7 +55,7 @@ class FastConverter(cattrs.Converter):
         for hooks in (self._field_decoders, self._field_encoders, self.decoders, self.encoders):
             hooks.clear()
 
-    def defer(self, build: Callable[[], T]) -> Callable[[], T]:
+    def defer[T](self, build: Callable[[], T]) -> Callable[[], T]:
         """Return a getter for a hook, which is built at its first use or by `build_deferred_hooks`."""
         getter = cache(build)
         self._deferred.append(getter)

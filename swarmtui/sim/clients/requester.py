@@ -5,7 +5,6 @@ A request that gets no answer in time is abandoned, and may still commit.
 
 import random
 from collections.abc import Callable, Sequence
-from typing import TypeVar
 
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.records import KeyValue
@@ -16,8 +15,6 @@ from swarmtui.sim.nodes.testbed import Testbed
 PAUSE_S = 0.03  # mean time between a client's steps
 PATIENCE_S = 0.5  # mean time until a request is abandoned
 LEADER_SHARE = 0.8  # chance that a request goes to the leader rather than to a random node
-
-T = TypeVar("T")
 
 
 class Requester:
@@ -52,7 +49,7 @@ class Requester:
         node = self._choose_node()
         node.run_when_unpaused(lambda: node.requests.write(transaction, lambda outcome: answer(outcome.result)))
 
-    def _expect_answer(self, callback: Callable[[T | None], None]) -> Callable[[T | None], None]:
+    def _expect_answer[T](self, callback: Callable[[T | None], None]) -> Callable[[T | None], None]:
         """Return the function that takes a new request's answer.
 
         `callback` is called once: with the answer, or with None if the answer is late.

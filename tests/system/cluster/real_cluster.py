@@ -10,7 +10,7 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import attrs
 import psutil
@@ -25,7 +25,6 @@ from tests.support.failure_reports import real_clusters
 from tests.support.forked import forks
 from tests.support.waiting import PATIENCE_S, wait_for
 
-T = TypeVar("T")
 TASK_OUTPUT = re.compile(r"^last output of .*\n(  .*\n)*", re.MULTILINE)  # as a failed `up` quotes it
 ROOT = Path(__file__).parents[3]
 RESTLESS = Path(__file__).with_name("restless")
@@ -120,7 +119,7 @@ class RealCluster:
         (self.directory / "cluster.toml").write_text(text)
         return self.run("up", "-d", *words)
 
-    def ask(self, question: Callable[[swarmtui.Cluster], Awaitable[T]]) -> T:
+    def ask[T](self, question: Callable[[swarmtui.Cluster], Awaitable[T]]) -> T:
         """Run `question` with a Python client, which is much cheaper to poll than a command."""
 
         async def ask() -> T:

@@ -1,9 +1,6 @@
 """Turns bytes into choices, so that one target works with Hypothesis, atheris and corpus files."""
 
 from collections.abc import Sequence
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 class Source:
@@ -27,7 +24,7 @@ class Source:
         width = 1 if limit <= 256 else 2
         return int.from_bytes(self.take(width), "big") % limit
 
-    def choose(self, choices: Sequence[T]) -> T:
+    def choose[T](self, choices: Sequence[T]) -> T:
         return choices[self.below(len(choices))]
 
     def chance(self, times_in_eight: int) -> bool:

@@ -7,11 +7,8 @@ import signal
 import time
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
-from typing import TypeVar
 
 from tests.support.garbage import YOUNG_OBJECTS_MAX
-
-Case = TypeVar("Case")
 
 CASE_CPU_S_MAX = 120
 CASES_PER_REPORT = 50
@@ -35,7 +32,7 @@ def _give_up(command: str, *_: object) -> None:
     os._exit(1)
 
 
-def check_all(cases: Iterable[Case], check: Callable[[Case], None], program: str) -> int:
+def check_all[Case](cases: Iterable[Case], check: Callable[[Case], None], program: str) -> int:
     """Check each case and return an exit code. `program`, followed by a case's text, must repeat that case."""
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     gc.freeze()

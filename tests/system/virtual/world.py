@@ -10,7 +10,6 @@ import shutil
 import tempfile
 from collections.abc import Awaitable, Callable, Iterator, Mapping
 from pathlib import Path
-from typing import TypeVar
 
 import trio
 import trio.testing
@@ -28,8 +27,6 @@ from tests.system.virtual.network import Network
 from tests.system.virtual.patches import EPOCH, install_run_queue, patched
 from tests.system.virtual.processes import CURRENT, FIRST_PID, Process
 from tests.system.virtual.tasks import PROGRAMS, TaskProcess
-
-T = TypeVar("T")
 
 COMMAND_LIMIT_S = 300.0
 SCENARIO_LIMIT_S = 3600.0
@@ -195,7 +192,7 @@ class World:
         for process in self._processes:
             process.schedule()
 
-    async def play(self, scenario: Callable[[World], Awaitable[T]]) -> T | None:
+    async def play[T](self, scenario: Callable[[World], Awaitable[T]]) -> T | None:
         install_run_queue()
         DIALLER.set(self.network)
         BIND.set(self.network.bind)
@@ -235,7 +232,7 @@ def _failing_on_logged_errors(world: World) -> Iterator[None]:
         logger.removeHandler(handler)
 
 
-def simulate(scenario: Callable[[World], Awaitable[T]], seed: int = 1) -> T:
+def simulate[T](scenario: Callable[[World], Awaitable[T]], seed: int = 1) -> T:
     """Run the scenario in a new world, and return its result.
 
     An error of the scenario, or an unexpected one in any process, is raised with the seed, the commands and the last

@@ -3,8 +3,6 @@
 Each manager has its own stream, so either report can come first.
 """
 
-from typing import TypeVar
-
 import attrs
 
 from swarmtui.console.model.exchange import Arrow, Delivery
@@ -14,8 +12,6 @@ LATE_S = 0.6  # how long after its delay a message counts as travelling, because
 VISIBLE_DELAY_S = 0.05  # a faster message cannot be seen to move
 NEARLY_THERE = 0.9  # how far an arrow gets without its receiver's report
 UNPAIRED_MAX = 1000
-
-T = TypeVar("T")
 
 
 @attrs.define(eq=False)
@@ -83,7 +79,7 @@ class Pairing:
         self._awaited.pop((flight.source, flight.report.serial), None)
 
 
-def _put_bounded(unpaired: dict[tuple[str, int], T], key: tuple[str, int], value: T) -> None:
+def _put_bounded[T](unpaired: dict[tuple[str, int], T], key: tuple[str, int], value: T) -> None:
     unpaired[key] = value
     if len(unpaired) > UNPAIRED_MAX:
         del unpaired[next(iter(unpaired))]

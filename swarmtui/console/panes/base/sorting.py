@@ -1,14 +1,12 @@
 """Sorts a table by the column that was clicked, or chosen with `<` and `>`."""
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import TypeVar
 
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.util.natural_order import natural_sort_key
 
-Row = TypeVar("Row")
-SortValue = Callable[[Row, ClusterSnapshot], str | float]
+type SortValue[Row] = Callable[[Row, ClusterSnapshot], str | float]
 """Returns the value by which a column sorts a row."""
 
 
@@ -44,7 +42,7 @@ class Sorting:
         position = orders.index(self.order) if self.order in orders else 0
         self._title, self._is_reversed = orders[(position + step) % len(orders)]
 
-    def sort(self, rows: list[Row], sort_values: Mapping[str, SortValue[Row]], snapshot: ClusterSnapshot) -> None:
+    def sort[Row](self, rows: list[Row], sort_values: Mapping[str, SortValue[Row]], snapshot: ClusterSnapshot) -> None:
         """Sort the rows in place by the chosen column, if any. `sort_values` is keyed by column title."""
 
         def key(row: Row) -> tuple[object, ...]:

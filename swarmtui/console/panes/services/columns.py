@@ -9,7 +9,6 @@ every column.
 """
 
 from collections.abc import Callable, Sequence
-from typing import Generic, TypeVar
 
 import attrs
 
@@ -17,13 +16,11 @@ from swarmtui.console.drawing.ink import Pen, Span
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER, Capabilities
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 
-Row = TypeVar("Row")
-
 EMPTY_CELL: Span = ("", "")
 
 
 @attrs.frozen(kw_only=True)
-class PaneColumn(Generic[Row]):
+class PaneColumn[Row]:
     """One column of a table whose rows are of the type `Row`."""
 
     title: str = attrs.field(validator=attrs.validators.matches_re("[a-z]+"))  # a click on this word sorts the table
@@ -49,7 +46,7 @@ class PaneColumn(Generic[Row]):
         return pane_width >= self.from_width and capabilities in self.clusters
 
 
-class ColumnLayout(Generic[Row]):
+class ColumnLayout[Row]:
     """Draws as many of a table's columns as fit. Call `measure` when the rows change, and `fit` before drawing."""
 
     def __init__(self, columns: Sequence[PaneColumn[Row]]) -> None:

@@ -11,7 +11,7 @@ from swarmtui.console.drawing.ink import Span
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.services import TaskRow
-from swarmtui.console.panes.services.columns import EMPTY_CELL, PaneColumn, Row
+from swarmtui.console.panes.services.columns import EMPTY_CELL, PaneColumn
 from swarmtui.docker_swarm.usage_gap import UsageGap
 
 USAGE_TITLES = ("cpu", "memory")
@@ -30,7 +30,7 @@ class _Total(NamedTuple):
     has_gap: bool
 
 
-def usage_columns(tasks_of: Callable[[Row, ClusterSnapshot], Iterable[TaskRow]]) -> list[PaneColumn[Row]]:
+def usage_columns[Row](tasks_of: Callable[[Row, ClusterSnapshot], Iterable[TaskRow]]) -> list[PaneColumn[Row]]:
     """Return the columns `cpu` and `memory`, which add up the usage of the tasks of a row."""
 
     def total(row: Row, snapshot: ClusterSnapshot) -> _Total:

@@ -2,12 +2,10 @@
 
 import re
 from collections.abc import Callable
-from typing import TypeVar
 
 from tests.console.support.real_terminal import RealTerminal
 from tests.support.waiting import wait_for
 
-T = TypeVar("T")
 PAGE_DOWN = "\x1b[6~"
 LESSON_HEADING = r"╭─ (?=[^\n]*, \d of \d · )"  # the frame whose first line has a place such as "Basics, 4 of 6"
 WAITING = "PgUp|your turn"  # an exercise's own keys can leave no room for PgUp
@@ -64,7 +62,7 @@ class Student:
         is_waiting = all(re.search(WAITING, screen) for screen in screens)
         return " ".join(text.split()) if first == second and is_waiting else ""
 
-    def _wait(self, what: str, look: Callable[[], T]) -> T:
+    def _wait[T](self, what: str, look: Callable[[], T]) -> T:
         try:
             return wait_for(look, what)
         except BaseException as error:
