@@ -14,19 +14,6 @@ PYTEST_DONT_REWRITE: pytest would otherwise warn, because of the plugin, if a pr
 """
 
 from swarmtui.version import __version__
-
-TYPE_CHECKING = False  # type checkers treat this as true; importing `typing` would be slow
-if TYPE_CHECKING:
-    from typing import Any
-
-    from swarmtui.client import BlockingCluster, Cluster, connect, start
+lazy from swarmtui.client import BlockingCluster, Cluster, connect, start
 
 __all__ = ["BlockingCluster", "Cluster", "__version__", "connect", "start"]
-
-
-def __getattr__(name: str) -> Any:
-    if name in __all__:
-        import swarmtui.client
-
-        return getattr(swarmtui.client, name)
-    raise AttributeError(f"module 'swarmtui' has no attribute {name!r}")

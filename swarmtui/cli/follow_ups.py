@@ -25,6 +25,12 @@ from swarmtui.commands.selection.project import selecting_options
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.exception_groups import primary_error
+lazy from swarmtui.cli.lab import run_lab
+lazy from swarmtui.cli.lesson import open_lesson
+lazy from swarmtui.console.record import record, record_docker
+lazy from swarmtui.console.replay_app import replay
+lazy from swarmtui.console.share.session import serve_viewers
+lazy from swarmtui.console.start import open_console, open_docker_console
 
 if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
@@ -47,8 +53,6 @@ def run_follow_up(command: Command, context: Context, arguments: Arguments, term
             if isinstance(request, OpenLesson):
                 return _open_lesson(context, request, terminal, share)
             if isinstance(request, ListLab | OpenLab):
-                from swarmtui.cli.lab import run_lab
-
                 return run_lab(context, request, share)
             if isinstance(request, OpenConsole):
                 return _open_console(request, command, context, share, run)
@@ -66,8 +70,6 @@ def _share_if_asked(context: Context, arguments: Arguments) -> Iterator[Share | 
         return
     if not context.place.can_show_console:
         raise CommandFailed("--share needs a terminal")
-    from swarmtui.console.share.session import serve_viewers
-
     with serve_viewers(address) as share:
         context.out.show(Line(f"sharing this screen, read-only, at {share.url}"))
         yield share
@@ -76,8 +78,6 @@ def _share_if_asked(context: Context, arguments: Arguments) -> Iterator[Share | 
 def _open_console(
     console: OpenConsole, command: Command, context: Context, share: Share | None, run: RunCommand
 ) -> int:
-    from swarmtui.console.start import open_console  # Textual is slow to import
-
     rest_of_up = console.rest_of_up
 
     def finish_command() -> int:
@@ -91,11 +91,7 @@ def _open_console(
 def _record_or_replay(request: MakeRecording | OpenReplay, terminal: Terminal, share: Share | None) -> int:
     try:
         if isinstance(request, OpenReplay):
-            from swarmtui.console.replay_app import replay
-
             return replay(request, terminal, share)
-        from swarmtui.console.record import record
-
         trio.run(record, request, terminal)
     except Exception as group:
         return terminal.report(primary_error(group))
@@ -105,11 +101,7 @@ def _record_or_replay(request: MakeRecording | OpenReplay, terminal: Terminal, s
 def _observe_docker(request: OpenDockerConsole | MakeDockerRecording, terminal: Terminal, share: Share | None) -> int:
     try:
         if isinstance(request, OpenDockerConsole):
-            from swarmtui.console.start import open_docker_console
-
             return open_docker_console(request, share)
-        from swarmtui.console.record import record_docker
-
         trio.run(record_docker, request, terminal)
     except Exception as group:
         return terminal.report(primary_error(group))
@@ -117,8 +109,6 @@ def _observe_docker(request: OpenDockerConsole | MakeDockerRecording, terminal: 
 
 
 def _open_lesson(context: Context, request: OpenLesson, terminal: Terminal, share: Share | None) -> int:
-    from swarmtui.cli.lesson import open_lesson
-
     try:
         return open_lesson(context, request, share)
     except BaseException as group:

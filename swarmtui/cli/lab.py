@@ -12,6 +12,8 @@ from swarmtui.lab.challenges import CHALLENGES
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import LabRun
 from swarmtui.lab.script import Script, find_script
+lazy from swarmtui.console.terminal.running import run_on_terminal
+lazy from swarmtui.lab.screen.app import LabApp
 
 if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
@@ -37,9 +39,6 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
         return FAILED if run.violations else DONE
     if not context.place.can_show_console:
         raise CommandFailed("the lab needs a terminal; without one, use: swarmtui lab check SCENE")
-    from swarmtui.console.terminal.running import run_on_terminal
-    from swarmtui.lab.screen.app import LabApp
-
     # The script has been played to its end, to find invalid moves. A scene, which has captioned pages, is read from its
     # beginning. A saved run has none, and opens after its last move.
     if run.page_start_positions:

@@ -27,6 +27,8 @@ from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.lessons.course import Course, Turn
 from swarmtui.lessons.lesson import Lesson, LessonStep
 from swarmtui.lessons.mistakes import find_mistakes
+lazy from swarmtui.console.lesson_app import LessonApp, Sequel, show_lesson
+lazy from swarmtui.console.tour_app import TourApp
 
 if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
@@ -67,9 +69,6 @@ def _started(context: Context, lesson: Lesson) -> Iterator[tuple[Path, Player]]:
 
 def _show_lessons(context: Context, lesson: Lesson, request: OpenLesson, share: Share | None) -> int:
     """Show this lesson and those that follow it, each on a new cluster, until the user quits. Return the exit code."""
-    from swarmtui.console.lesson_app import LessonApp, Sequel, show_lesson  # --check does not need Textual
-    from swarmtui.console.tour_app import TourApp
-
     answers: Sequence[str] = ()
     while True:
         variant = random.choice(lesson.variants())

@@ -11,9 +11,13 @@ import gc
 import sys
 from collections.abc import Callable, Sequence
 
+lazy import trio
+
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED, USAGE
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
 from swarmtui.interpreter.streams import open_missing_streams, redirect_to_null, reopen_input, reopen_outputs
+lazy from swarmtui.commands.docker_swarm.docker_advice import advised_command, find_answering_context
+lazy from swarmtui.commands.framework.errors import OutputLost
 
 COLLECT_AFTER_OBJECTS = 50_000  # with Python's 700, a long listing's rows are scanned again and again
 
@@ -37,10 +41,6 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _advise_answering_context(contexts: str, words: Sequence[str]) -> str:
     if not contexts:
         return ""
-    import trio
-
-    from swarmtui.commands.docker_swarm.docker_advice import advised_command, find_answering_context
-
     return advised_command(trio.run(find_answering_context, contexts), words)
 
 
@@ -55,8 +55,6 @@ def run_parsed(parsed: Parsed, when_done: Callable[[], None] | None = None) -> i
         redirect_to_null(sys.stdout)
         return DONE  # the reader closed the pipe early, as `| head` does
     except OSError as error:  # writing the output failed; `run_command` reports other errors
-        from swarmtui.commands.framework.errors import OutputLost
-
         redirect_to_null(sys.stdout)
         if code == DONE:  # Otherwise the command has reported it, and the same output has now failed again.
             sys.stderr.write(f"swarmtui: {OutputLost.of(error)}\n")
@@ -71,7 +69,7 @@ def _print_help(text: str) -> int:
 
 
 def _run(parsed: Parsed, when_done: Callable[[], None] | None) -> int:
-    from swarmtui.cli.run_command import run_in_shell
+    from swarmtui.cli.run_command import run_in_shell  # not lazy, because it must load before the next line
 
     gc.freeze()  # `start` disabled collection for the imports; never scan the objects that they created
     gc.set_threshold(COLLECT_AFTER_OBJECTS)

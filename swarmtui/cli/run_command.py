@@ -38,6 +38,12 @@ from swarmtui.interpreter.help_text import group_help
 from swarmtui.interpreter.output_fields import output_fields
 from swarmtui.interpreter.terminal import Terminal, shell_terminal
 from swarmtui.util.exception_groups import primary_error
+lazy from swarmtui.cli.follow_ups import run_follow_up
+lazy from swarmtui.commands.docker_swarm.dispatch import run_on_docker
+lazy from swarmtui.commands.framework.typed_words import hide_secrets, shell_line
+lazy from swarmtui.commands.selection.identity import command_intent, refuse_other_project
+lazy from swarmtui.commands.watch.actions import wait_for_project
+lazy from swarmtui.interpreter.stopped_cluster import accept_teardown, run_without_cluster
 
 if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine
@@ -92,8 +98,6 @@ def run(
         with command_pipes(command, context):
             code = _run_in_trio(command, context, arguments, when_done)
             if code == DONE and context.follow_up is not None:
-                from swarmtui.cli.follow_ups import run_follow_up  # imported late: few commands need it
-
                 code = run_follow_up(command, context, arguments, terminal, _run_in_trio)
     except BrokenPipeError:
         raise
@@ -152,8 +156,6 @@ async def execute(
     if isinstance(context.out, Terminal):
         context.out.expect(output_fields(command, arguments, on_docker=context.place.docker is not None))
     if context.place.docker is not None:
-        from swarmtui.commands.docker_swarm.dispatch import run_on_docker
-
         await run_on_docker(command, context, arguments)
         return
     if isinstance(context.out, Terminal):
@@ -162,15 +164,11 @@ async def execute(
         await command.run(context, arguments)
         return
     if arguments.if_declared("no_up"):
-        from swarmtui.commands.watch.actions import wait_for_project
-
         await wait_for_project(context, arguments)
     scope = command_scope(command, arguments)
     try:
         directory = select(context, scope).directory
     except ProjectNotStarted as error:
-        from swarmtui.interpreter.stopped_cluster import accept_teardown
-
         if accept_teardown(context, command, arguments, str(error)):
             return
         raise
@@ -178,14 +176,10 @@ async def execute(
         context.out.show(Note(note))
     # A command that may change something must not act on a cluster that was created for another project.
     if command.risk is not Risk.READ or scope is Scope.OWN_CLUSTER:
-        from swarmtui.commands.selection.identity import command_intent, refuse_other_project
-
         refuse_other_project(context, directory, command_intent(command, arguments))
-    if not context.machine.is_running(directory):
-        from swarmtui.interpreter.stopped_cluster import run_without_cluster
-
-        if await run_without_cluster(context, command, arguments, directory):
-            return
+    is_stopped = not context.machine.is_running(directory)
+    if is_stopped and await run_without_cluster(context, command, arguments, directory):
+        return
     if reads_project(command):  # the command must read the selected cluster's project
         context.place = attrs.evolve(context.place, selector=str(directory))
     async with context.machine.connect(directory) as cluster:
@@ -200,8 +194,6 @@ async def execute(
 
 def _report_unexpected(error: Exception, terminal: Terminal) -> int:
     """Write an internal error's traceback to a file, and print one line that names the file."""
-    from swarmtui.commands.framework.typed_words import hide_secrets, shell_line  # slow to import
-
     details = "".join(traceback.format_exception(error))
     try:
         handle, name = tempfile.mkstemp(prefix=f"swarmtui-error-{time.strftime('%Y%m%d-%H%M%S')}-", suffix=".txt")

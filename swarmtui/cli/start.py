@@ -12,6 +12,12 @@ import sys
 
 from swarmtui.datadir.host_lock import HOST_INFO
 from swarmtui.platforms import IS_LINUX, IS_WINDOWS, USE_WSL
+lazy from swarmtui.cli.handover import run_in_warm_process
+lazy from swarmtui.cli.main import main as run_command_line
+lazy from swarmtui.commands.machine.early_host import early_host
+lazy from swarmtui.interpreter.completion import print_completions
+lazy from swarmtui.interpreter.global_options import split_global_options
+lazy from swarmtui.interpreter.streams import open_missing_streams
 
 COMPLETE = "__complete"  # the hidden command that shells run on Tab (`commands.verbs.completion`)
 # A warm process would decline these commands, so they skip the handover.
@@ -25,30 +31,21 @@ def main() -> int:
         return 1
     argv = sys.argv[1:]
     if IS_LINUX and argv and argv[0] not in (*LONG_RUNNING, *DOCKER_OPTIONS):
-        from swarmtui.cli.handover import run_in_warm_process
-
         status = run_in_warm_process(argv)
         if status is not None:
             os._exit(status)  # skips the interpreter's cleanup
     gc.disable()  # enabled again after the imports
     if is_completion_request(argv):
-        from swarmtui.interpreter.completion import print_completions
-
         return print_completions(argv[1:])
     atexit.register(gc.freeze)
     if not may_start_host(argv):
         return _run_command_line()
-    from swarmtui.commands.machine.early_host import early_host
-    from swarmtui.interpreter.streams import open_missing_streams
-
     open_missing_streams()  # before the socket to the host is opened
     with early_host():
         return _run_command_line()
 
 
 def _run_command_line() -> int:
-    from swarmtui.cli.main import main as run_command_line
-
     return run_command_line()
 
 
@@ -58,8 +55,6 @@ def may_start_host(argv: list[str]) -> bool:
     Only `up` does, and only if its cluster is not running. Global options may select a cluster in another directory, so
     with those, a running cluster in this directory proves nothing.
     """
-    from swarmtui.interpreter.global_options import split_global_options
-
     try:
         options, words = split_global_options(argv)
     except ValueError:

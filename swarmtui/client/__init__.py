@@ -36,42 +36,37 @@ sends it to a checkpoint of the main task instead.
 The names below are imported on first use, so that importing `discovery` does not load TLS.
 """
 
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
-
 from swarmtui.platforms import IS_WINDOWS, USE_WSL
+lazy from swarmtui.client.blocking import BlockingCluster
+lazy from swarmtui.client.cluster import Cluster
+lazy from swarmtui.client.connection import connect
+lazy from swarmtui.client.errors import (
+    ClientError,
+    Conflict,
+    FaultMissedWarning,
+    LockHeld,
+    LockLost,
+    NoCluster,
+    NoHost,
+    NoLeader,
+    NoQuorum,
+    NotHealthy,
+    NotReached,
+    OldPortWarning,
+    PlainKeyWarning,
+    Refused,
+    StartFailed,
+    TryAgain,
+    Unknown,
+)
+lazy from swarmtui.client.key_changes import KeyChange
+lazy from swarmtui.client.locks import Fence
+lazy from swarmtui.client.targets import NoSuchTarget
+lazy from swarmtui.client.temporary import start
+lazy from swarmtui.wire.node_calls import Consistency
 
 if IS_WINDOWS:
     raise ImportError(USE_WSL)
-
-if TYPE_CHECKING:
-    from swarmtui.client.blocking import BlockingCluster
-    from swarmtui.client.cluster import Cluster
-    from swarmtui.client.connection import connect
-    from swarmtui.client.errors import (
-        ClientError,
-        Conflict,
-        FaultMissedWarning,
-        LockHeld,
-        LockLost,
-        NoCluster,
-        NoHost,
-        NoLeader,
-        NoQuorum,
-        NotHealthy,
-        NotReached,
-        OldPortWarning,
-        PlainKeyWarning,
-        Refused,
-        StartFailed,
-        TryAgain,
-        Unknown,
-    )
-    from swarmtui.client.key_changes import KeyChange
-    from swarmtui.client.locks import Fence
-    from swarmtui.client.targets import NoSuchTarget
-    from swarmtui.client.temporary import start
-    from swarmtui.wire.node_calls import Consistency
 
 __all__ = [
     "BlockingCluster",
@@ -100,24 +95,3 @@ __all__ = [
     "connect",
     "start",
 ]
-
-_DEFINING_MODULES = {
-    "Cluster": "cluster",
-    "BlockingCluster": "blocking",
-    "connect": "connection",
-    "start": "temporary",
-    "Consistency": "kv",
-    "NoSuchTarget": "targets",
-    "KeyChange": "key_changes",
-    "Fence": "locks",
-}
-"""The module that defines each exported name. Names that are not listed are in `errors`."""
-
-
-def __getattr__(name: str) -> Any:
-    if name not in __all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    module_name = _DEFINING_MODULES.get(name, "errors")
-    value = getattr(import_module(f"{__name__}.{module_name}"), name)
-    globals()[name] = value
-    return value

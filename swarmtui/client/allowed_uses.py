@@ -8,8 +8,12 @@ from contextlib import suppress
 from ipaddress import ip_address
 from pathlib import Path
 
+lazy import psutil
+
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.old_port_uses import OldPortReader
+lazy from swarmtui.platforms.connections import sockets_by_process
+lazy from swarmtui.platforms.psutil_errors import UNREADABLE
 
 
 class AllowedUses:
@@ -41,11 +45,6 @@ class AllowedUses:
 
 def connected_ports(directory: Path) -> set[int]:
     """Return the loopback ports that the cluster's processes are connected to. This needs no node to answer."""
-    import psutil  # slow to import, and few programs get here
-
-    from swarmtui.platforms.connections import sockets_by_process
-    from swarmtui.platforms.psutil_errors import UNREADABLE
-
     pids = []
     if host := running_host(directory):
         with suppress(*UNREADABLE):

@@ -15,6 +15,8 @@ from swarmtui.objects.image_pins import describe_lost_image
 from swarmtui.objects.records import Service
 from swarmtui.objects.spec_mistakes import new_mistakes
 from swarmtui.objects.specs import ServiceSpec
+lazy from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+lazy from swarmtui.engine.leftovers import cluster_engines
 
 ENGINE_TIMEOUT_S = 5.0
 
@@ -29,9 +31,6 @@ async def refuse_lost_image(rolled_back: Service, directory: Path, environment: 
     """Raise Refused if the engine of the cluster in `directory` says that the image of a rollback is gone."""
     if not rolled_back.image_id:
         return
-    from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
-    from swarmtui.engine.leftovers import cluster_engines
-
     for address in cluster_engines(directory, environment):
         with trio.move_on_after(ENGINE_TIMEOUT_S), suppress(EngineAway, EngineRefused):  # the tasks report these
             async with aclosing(Engine(address)) as engine:

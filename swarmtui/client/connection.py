@@ -4,16 +4,15 @@ import select
 import sys
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import trio
 
 from swarmtui.client.blocking_bridge import BlockingConnection
 from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.discovery import find_cluster
-
-if TYPE_CHECKING:
-    from swarmtui.client.blocking import BlockingCluster
+lazy from swarmtui.client.asyncio_bridge import AsyncioConnection
+lazy from swarmtui.client.blocking import BlockingCluster
 
 
 def connect(directory: Path | str | None = None, *, role: str = "") -> Connection:
@@ -37,8 +36,6 @@ class Connection:
     async def __aenter__(self) -> Cluster:
         self._mark_used()
         if not trio.lowlevel.in_trio_task():
-            from swarmtui.client.asyncio_bridge import AsyncioConnection
-
             self._connection = AsyncioConnection(self._connection)
         return await self._connection.__aenter__()
 

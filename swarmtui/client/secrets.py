@@ -6,7 +6,7 @@ reference is *bound* when it has the ID of one such record (`objects.secret_refe
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import attrs
 
@@ -29,9 +29,8 @@ from swarmtui.objects.secret_references import (
 )
 from swarmtui.objects.specs import FileReference, ServiceSpec
 from swarmtui.objects.updates import apply_resume, with_spec
-
-if TYPE_CHECKING:
-    from swarmtui.storage.secrets_key import Keyring
+lazy from swarmtui.datadir.secrets_keys import find_keys
+lazy from swarmtui.storage.secrets_key import Keyring
 
 Data = bytes | bytearray | str
 
@@ -215,8 +214,6 @@ def _to_bytes(data: Data) -> bytes | bytearray:
 
 def read_keyring(connections: NodeConnections) -> Keyring:
     """Return the cluster's keys for secrets, of which there is at least one. Raises Refused."""
-    from swarmtui.datadir.secrets_keys import find_keys
-
     try:
         keyring = find_keys(Layout(connections.directory))
     except OSError as error:

@@ -39,6 +39,9 @@ from swarmtui.objects.specs import (
 )
 from swarmtui.objects.updates import apply_stop, with_spec
 from swarmtui.parsing.command_text import read_program
+lazy from swarmtui.client.health import wait_healthy
+lazy from swarmtui.client.power import start_service
+lazy from swarmtui.client.power_plan import plan_start
 
 
 class Services:
@@ -110,8 +113,6 @@ class Services:
     async def wait_healthy(self, *services: str, timeout_s: float = 60.0) -> None:
         """Wait until every replica of these services is healthy or has completed; by default, of all services that are
         not stopped or scheduled. Raises NotHealthy after the timeout, or Refused if a service does not exist."""
-        from swarmtui.client.health import wait_healthy  # imported late, because commands never need it
-
         await wait_healthy(self._state, [as_text("each service", name) for name in services], timeout_s)
 
     async def update(
@@ -188,9 +189,6 @@ class Services:
     async def start(self, service: str) -> None:
         """Start a stopped service and its stopped dependencies, or the replicas that will not be restarted. Running
         tasks are left alone. Does not wait for the new tasks."""
-        from swarmtui.client.power import start_service  # loads the rules of health, which few programs need
-        from swarmtui.client.power_plan import plan_start
-
         record = await self.inspect(service)
         names = await self._state.names()
         await start_service(self._state, self._state.connections, names, plan_start(names, record))

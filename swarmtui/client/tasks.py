@@ -28,6 +28,7 @@ from swarmtui.objects.stopping import time_to_stop_s
 from swarmtui.wire.calls import Call
 from swarmtui.wire.node_calls import NodeReport, Records
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, SignalTask, TaskOutput
+lazy from swarmtui.inspection.frozen_tasks import find_frozen_tasks
 
 REPORT_TIMEOUT_S = 0.8
 REPORTED_WITHIN_S = 5.0  # how long to wait for the managers to learn that a task has ended
@@ -85,8 +86,6 @@ class Tasks:
     async def frozen(self, tasks: Sequence[Task], *, strict: bool = False) -> Sequence[Task]:
         """Return those of the tasks that another program has paused, which their records do not show. `strict` adds
         those with a paused child process, and those that have just ended."""
-        from swarmtui.inspection.frozen_tasks import find_frozen_tasks  # loads psutil
-
         connections = self._state.connections
         return await find_frozen_tasks(connections.directory, connections.manifest.id, tasks, strict=strict)
 

@@ -12,7 +12,7 @@ import warnings
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import attrs
 import trio
@@ -27,9 +27,8 @@ from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.objects.encoding.codec import encode_json
 from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX
 from swarmtui.program import command
-
-if TYPE_CHECKING:
-    from swarmtui.client.blocking import BlockingCluster
+lazy from swarmtui.client.blocking import BlockingCluster
+lazy from swarmtui.client.health import last_output
 
 OWNER_MODULE = "swarmtui.commands.temporary"
 PROGRAM_VARIABLES = ("PATH", "VIRTUAL_ENV")
@@ -276,8 +275,6 @@ def _is_failure(error: BaseException) -> bool:
 
 
 async def _add_note(cluster: Cluster, error: BaseException, first_lines: Sequence[str]) -> None:
-    from swarmtui.client.health import last_output  # loads the rules of health, which few programs need
-
     lines = [*first_lines, *await last_output(cluster.tasks)]
     with suppress(AttributeError):  # an exception of a frozen class cannot take a note
         if lines:

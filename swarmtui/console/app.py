@@ -53,6 +53,7 @@ from swarmtui.console.view import View
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.grammar import UsageProblem
 from swarmtui.objects.manifest import Manifest
+lazy from swarmtui.interpreter.typed_line import split_commands
 
 if TYPE_CHECKING:
     from swarmtui.interpreter.typed_line import TypedCommand
@@ -475,8 +476,6 @@ class ConsoleApp(ShareableApp):
         if message.sign != ":":
             self._history_keys.handle_input(message.sign, message.text)
             return
-        from swarmtui.interpreter.typed_line import split_commands
-
         try:
             commands = split_commands(message.text)
             for command in commands:

@@ -2,7 +2,7 @@
 
 Garbage collection is off until the first frame. The imports create hundreds of thousands of permanent objects, and
 scanning them repeatedly costs a seventh of the start-up time. The objects are then frozen with `gc.freeze`, which also
-keeps later collections short.
+keeps later collections short. The imports are inside the functions, so that they load at a known moment.
 
 The client, with trio and TLS, is imported after the first frame, which saves a third of the time. The frame needs only
 the node names from `cluster.json`.

@@ -8,6 +8,7 @@ from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.layout import Layout
 from swarmtui.wire.certificates import Credentials, NotCertified, load_credentials
 from swarmtui.wire.roles import CLIENT_ROLES
+lazy from swarmtui.datadir.certificates import make_unrelated_credentials, reissue_credentials
 
 
 def load_role_credentials(directory: Path, role: str, *, now: float | None = None) -> Credentials:
@@ -26,8 +27,6 @@ def load_role_credentials(directory: Path, role: str, *, now: float | None = Non
     else:
         if not _can_issue_certificate(layout, role):
             return credentials  # the server will report that the certificate has expired
-    from swarmtui.datadir.certificates import reissue_credentials  # imported late, because `cryptography` is slow
-
     return reissue_credentials(layout, role, now)
 
 
@@ -36,8 +35,6 @@ def load_client_credentials(directory: Path, cluster_id: str, role: str) -> Cred
     has_authority = os.path.exists(Layout(directory).authority_certificate)
     if has_authority or role not in CLIENT_ROLES or running_host(directory) is not None:
         return load_role_credentials(directory, role)
-    from swarmtui.datadir.certificates import make_unrelated_credentials  # `cryptography` is slow to import
-
     return make_unrelated_credentials(cluster_id, role)
 
 

@@ -12,6 +12,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.storage.errors import StorageError
 from swarmtui.util.errors import ErrorWithAdvice
+lazy from swarmtui.storage.snapshots import SnapshotFiles
 
 if TYPE_CHECKING:
     from swarmtui.raft.messages import SnapshotMark
@@ -39,8 +40,6 @@ def _newest_snapshot(raft: Path) -> SnapshotMark | None:
             return None  # the usual case, which avoids the slow imports below
     except OSError:
         return None
-    from swarmtui.storage.snapshots import SnapshotFiles
-
     try:
         return SnapshotFiles(raft).newest()
     except StorageError, OSError:

@@ -12,6 +12,9 @@ from swarmtui.datadir.markers.exited import keeps_stopped_containers
 from swarmtui.datadir.markers.kept_containers import keeps_containers
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
+lazy from swarmtui.engine.adopted_volumes import adopt_volumes
+lazy from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+lazy from swarmtui.engine.removal import remove_containers
 
 ENGINE_NAME = "engine"  # a file in the node's directory that holds the engine's address
 RUN_NAME = "engine-run"  # a file beside it, which identifies the node's latest process that has started a container
@@ -59,8 +62,6 @@ async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, report: 
 
 async def remove_exited_containers(directory: Path, cluster_id: str, service: str) -> None:
     """Remove one service's exited containers during a shutdown. `remove_all_containers` retries any failures."""
-    from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-
     if keeps_stopped_containers(directory) or keeps_containers(directory):
         return
     labels = {CLUSTER: cluster_id, SERVICE: service}
@@ -77,8 +78,6 @@ async def remove_unused_networks(directory: Path, cluster_id: str) -> None:
 
     The engine refuses to remove a network that a running container uses.
     """
-    from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-
     if keeps_containers(directory):
         return
     for address in node_engines(directory):
@@ -98,11 +97,6 @@ async def _remove(
     keep_stopped: bool = False,
 ) -> bool:
     """Remove the containers with these labels and report the result. Return False if some may remain."""
-    # Imported here so that commands load no HTTP client unless the cluster had containers.
-    from swarmtui.engine.adopted_volumes import adopt_volumes
-    from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-    from swarmtui.engine.removal import remove_containers
-
     try:
         async with aclosing(Engine(address)) as engine:
             await adopt_volumes(engine, cluster, labels)

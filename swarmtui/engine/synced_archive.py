@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import PurePosixPath
 from typing import IO
+lazy import tarfile
 
 from msgspec import Struct
 
@@ -122,8 +123,6 @@ class _Links:
 
 def pack_tar(files: SyncedFiles, archive: IO[bytes]) -> list[str]:
     """Write the files to a tar archive. Return the container paths of the missing files. Raises OSError."""
-    import tarfile  # Import lazily, to keep the host process small.
-
     missing_places = []
     links = tuple(f"{path}/" for path in files.values() if os.path.islink(path))
     with tarfile.open(fileobj=archive, mode="w") as tar:

@@ -21,6 +21,7 @@ from swarmtui.platforms import IS_LINUX
 from swarmtui.program import command as program_command
 from swarmtui.util.descriptors import raise_limit
 from swarmtui.util.imports import without_garbage_collection
+lazy from swarmtui.host.forking.early_nodes import EarlyNodes
 
 PRIVATE_FILE = 0o600
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}  # Python ignores these itself, and resets them for child processes
@@ -95,8 +96,6 @@ def _lock(directory: Path) -> int:
 
 def _serve(directory: Path, command: Command, prepared: Prepared | None) -> int:
     """Start the fork server, or else the nodes' interpreters, and run the host. Return the exit status."""
-    from swarmtui.host.forking.early_nodes import EarlyNodes
-
     fork_server = start_fork_server(prepared) if prepared is not None else None
     early_nodes = EarlyNodes()
     if fork_server is None:

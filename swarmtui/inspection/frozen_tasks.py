@@ -15,6 +15,9 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.processes import read_process
 from swarmtui.platforms.psutil_errors import UNREADABLE
+lazy from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+lazy from swarmtui.engine.labels import CLUSTER
+lazy from swarmtui.engine.leftovers import node_engines
 
 ENGINE_TIMEOUT_S = 3.0
 THROTTLED_S = 0.5  # a CPU limit may stop a process too, but usually for less than this
@@ -78,10 +81,6 @@ async def _container_states(directory: Path, cluster_id: str, wanted: Sequence[s
 
     An unreachable engine is no error here, because the agents report it in their tasks' statuses.
     """
-    from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # slow to import
-    from swarmtui.engine.labels import CLUSTER
-    from swarmtui.engine.leftovers import node_engines
-
     states: dict[str, str] = {}
     with trio.move_on_after(ENGINE_TIMEOUT_S), suppress(EngineAway, EngineRefused):
         for address in node_engines(directory):

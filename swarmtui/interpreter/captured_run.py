@@ -35,6 +35,8 @@ from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.util.window import window_size
+lazy from swarmtui.commands.docker_swarm.dispatch import run_on_docker
+lazy from swarmtui.commands.docker_swarm.docker_advice import advised_command
 
 if TYPE_CHECKING:
     from swarmtui.docker_swarm.client import DockerSwarm
@@ -114,8 +116,6 @@ async def run_captured_on_docker(swarm: DockerSwarm, words: Sequence[str], confi
     If the command asks for confirmation, it changes nothing, and the answer has its `question`. To go ahead, call this
     function again with that question as `confirmed`. If the question is a different one by then, it is returned again.
     """
-    from swarmtui.commands.docker_swarm.dispatch import run_on_docker
-
     unanswered: list[str] = []
 
     def confirm(prompt: str) -> bool:
@@ -144,8 +144,6 @@ async def _capture(
     """Parse a command line, call `run` and collect the output. `swarm` is the console's Docker swarm, if any."""
 
     def advise(_: str, typed_words: Sequence[str]) -> str:
-        from swarmtui.commands.docker_swarm.docker_advice import advised_command
-
         return advised_command(swarm.context, typed_words) if swarm else ""
 
     docker = swarm.name if swarm else ""

@@ -3,6 +3,18 @@
 import os
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
+lazy import subprocess
+lazy from pathlib import Path
+
+lazy import trio
+
+lazy from swarmtui.client.discovery import list_clusters
+lazy from swarmtui.commands.machine.machine import ThisMachine
+lazy from swarmtui.objects.records import Node, Service, Task
+lazy from swarmtui.objects.stacks import stack_of
+lazy from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.util.exception_groups import primary_error
+lazy from swarmtui.wire.node_calls import Consistency
 
 if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
@@ -22,8 +34,6 @@ class Completion(NamedTuple):
 def complete_names(cluster: str, kind: str, typed: str) -> Iterator[Completion]:
     """Yield the names of objects of this kind. Yield nothing if the cluster is not running or does not respond."""
     if kind == "cluster":
-        from swarmtui.client.discovery import list_clusters
-
         yield from (Completion(listed.name, str(listed.directory.parent)) for listed in list_clusters())
     elif kind == "context":
         earlier = typed.split(",")[:-1]
@@ -35,8 +45,6 @@ def complete_names(cluster: str, kind: str, typed: str) -> Iterator[Completion]:
 
 
 def _docker_contexts() -> list[str]:
-    import subprocess
-
     try:
         command = ("docker", "context", "ls", "--quiet")
         return subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=True).stdout.split()
@@ -69,11 +77,6 @@ def _default_cluster_seems_running() -> bool:
 
 
 def _fetch_names_blocking(cluster: str, kind: str, typed: str) -> list[Completion]:
-    import trio
-
-    from swarmtui.util.errors import ExpectedError
-    from swarmtui.util.exception_groups import primary_error
-
     try:
         return trio.run(_connect_and_fetch, cluster, kind, typed)
     except Exception as group:
@@ -83,12 +86,6 @@ def _fetch_names_blocking(cluster: str, kind: str, typed: str) -> list[Completio
 
 
 async def _connect_and_fetch(cluster: str, kind: str, typed: str) -> list[Completion]:
-    from pathlib import Path
-
-    import trio
-
-    from swarmtui.commands.machine.machine import ThisMachine
-
     machine = ThisMachine()
     async with machine.connect(machine.find(cluster or None, Path(_working_directory()))) as connected:
         with trio.move_on_after(TIMEOUT_S):
@@ -98,9 +95,6 @@ async def _connect_and_fetch(cluster: str, kind: str, typed: str) -> list[Comple
 
 async def fetch_names(cluster: Cluster, kind: str, typed: str) -> list[Completion]:
     """Fetch the names of the nodes, services, tasks, stacks, keys, secrets or configs, or of all possible targets."""
-    from swarmtui.objects.records import Node, Service, Task
-    from swarmtui.wire.node_calls import Consistency
-
     if kind == "key":
         entries = await cluster.kv.list(typed, consistency=Consistency.STALE)
         return [Completion(entry.key) for entry in entries]
@@ -109,8 +103,6 @@ async def fetch_names(cluster: Cluster, kind: str, typed: str) -> list[Completio
         entries_of_kind = await store.list()
         return [Completion(entry.name, kind) for entry in entries_of_kind]
     if kind == "stack":
-        from swarmtui.objects.stacks import stack_of
-
         services = (await cluster.records("service", consistency=Consistency.VIEW)).records
         stacks = {stack_of(service.spec.labels) for service in services if isinstance(service, Service)}
         return [Completion(name, kind) for name in sorted(stacks - {""})]

@@ -10,6 +10,9 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.interpreter.grammar import Parsed
 from swarmtui.parsing.user_files import SLOW_WRITER_TIMEOUT_S, reading_pipes_once
+lazy from swarmtui.commands.query.confirmation import confirm_and_run
+lazy from swarmtui.commands.query.quorum_advice import with_quorum_advice
+lazy from swarmtui.interpreter.job_advice import with_job_advice
 
 ERROR_LENGTH_MAX = 200  # characters
 STARTING_COMMANDS = frozenset({"up", "run", "start", "restart", "watch", "stack deploy"})
@@ -62,13 +65,8 @@ async def run_with_prompt(command: Command, context: Context, arguments: Argumen
         if command.effect is None:
             await command.run(context, arguments)
         else:
-            from swarmtui.commands.query.confirmation import confirm_and_run  # most commands never need it
-
             await confirm_and_run(context, command, arguments)
     except Exception as error:
-        from swarmtui.commands.query.quorum_advice import with_quorum_advice  # imported only on failure
-        from swarmtui.interpreter.job_advice import with_job_advice
-
         raise await with_quorum_advice(context, with_job_advice(context, error)) from None
 
 

@@ -22,9 +22,12 @@ from swarmtui.interpreter.help_text import PROGRAM, command_help, group_help, us
 from swarmtui.parsing.suggestions import did_you_mean
 from swarmtui.util.errors import ExpectedError
 from swarmtui.version import __version__
+lazy from swarmtui.commands.docker_swarm.docker_advice import advised_command
+lazy from swarmtui.commands.framework.command import Arguments
+lazy from swarmtui.commands.registry import REGISTRY
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.command import Arguments, Command
+    from swarmtui.commands.framework.command import Command
 
 SYNONYMS = {  # only suggested
     "backup": "raft snapshot save FILE",
@@ -97,8 +100,6 @@ class Parsed(NamedTuple):
 
     @property
     def arguments(self) -> Arguments:
-        from swarmtui.commands.framework.command import Arguments
-
         return Arguments(self.values, self.words, self.global_words)
 
 
@@ -121,8 +122,6 @@ class _Line(NamedTuple):
 
 
 def _load_command(name: tuple[str, ...]) -> Command:
-    from swarmtui.commands.registry import REGISTRY
-
     return REGISTRY[name]
 
 
@@ -140,8 +139,6 @@ def split_line(line: str) -> list[str]:
 def _advise_first_context(contexts: str, words: Sequence[str]) -> str:
     if not contexts:
         return ""
-    from swarmtui.commands.docker_swarm.docker_advice import advised_command  # slow to import
-
     return advised_command(contexts.partition(",")[0], words)
 
 

@@ -5,6 +5,8 @@ from swarmtui.commands.framework.errors import CommandFailed, Reworded
 from swarmtui.commands.query.targets import UnknownTarget
 from swarmtui.commands.selection.project import select_files_of
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.commands.loading.manual_jobs import describe_manual_job
+lazy from swarmtui.commands.loading.project import read_cluster_project
 
 
 def with_job_advice(context: Context, raised: Exception) -> Exception:
@@ -18,9 +20,6 @@ def with_job_advice(context: Context, raised: Exception) -> Exception:
 
 def _describe_job(context: Context, name: str) -> str:
     """Return "" if the name is not that of a manual job, or if the files cannot be read."""
-    from swarmtui.commands.loading.manual_jobs import describe_manual_job  # these load the project's parsers
-    from swarmtui.commands.loading.project import read_cluster_project
-
     try:
         selection = select_files_of(context, context.cluster.directory)
         if not selection.files:

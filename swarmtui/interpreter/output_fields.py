@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from swarmtui.commands.framework.command import Arguments, Command
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.interpreter.formats import Field, render_template
+lazy from swarmtui.commands.options.up import UpOptions
 
 FAILURES_FIELD = "Failures"  # the terminal fills it with the errors that it has printed
 
@@ -71,8 +72,6 @@ def output_fields(command: Command, arguments: Arguments, *, on_docker: bool) ->
     """Return the fields that the command prints with these arguments, or None if they are not listed."""
     match command.words:
         case "up":
-            from swarmtui.commands.options.up import UpOptions  # only `up` needs it
-
             if UpOptions.from_arguments(arguments).in_foreground:
                 return OutputFields(_UP, (_NAME, _TASK_OUTPUT, (*_CLUSTER, FAILURES_FIELD)))
             return OutputFields(_UP, (_NAME,))

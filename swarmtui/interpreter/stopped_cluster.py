@@ -23,6 +23,9 @@ from swarmtui.commands.verbs.cp import copy_files
 from swarmtui.commands.verbs.ps import run_ps
 from swarmtui.datadir.host_info import is_locked
 from swarmtui.engine.leftovers import node_engines
+lazy from swarmtui.commands.loading.project import read_project
+lazy from swarmtui.commands.machine.stopped_containers import remove_stopped_containers
+lazy from swarmtui.commands.verbs.rm import choose_services
 
 _TEARDOWN = ("stop", "kill", "rm")
 
@@ -69,8 +72,6 @@ def accept_teardown(context: Context, command: Command, arguments: Arguments, re
         return False
     parameter_name = "names" if command.words == "rm" else "targets"
     if names := arguments.get_texts(parameter_name):
-        from swarmtui.commands.loading.project import read_project  # slow to import
-
         file, _ = read_project(context, UpOptions())
         if not {*file.services, *file.inactive_services}.issuperset(names):
             return False
@@ -117,9 +118,6 @@ async def _run_stop(context: Context, arguments: Arguments, run: LastRun) -> Non
 
 
 async def _run_rm(context: Context, arguments: Arguments, run: LastRun) -> None:
-    from swarmtui.commands.machine.stopped_containers import remove_stopped_containers  # loads an HTTP client
-    from swarmtui.commands.verbs.rm import choose_services
-
     tables = await fetch(context, "service", "task")
     named_services = [find_service(word, tables.services) for word in arguments.get_texts("names")]
     tasks = tables.tasks_by_service()

@@ -9,6 +9,10 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import Any
 
+lazy from ruamel.yaml import YAML
+lazy from ruamel.yaml.error import MarkedYAMLError, YAMLError
+lazy from ruamel.yaml.tokens import ScalarToken
+
 from swarmtui.parsing.located import Located, Merge, SourceFile
 from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat
 from swarmtui.parsing.text_files import invalid_utf8_message
@@ -29,8 +33,6 @@ def read_yaml(text: str, source: SourceFile, unquoted: Callable[[str], str] | No
 
     `unquoted`, if given, converts the text of each date and of each number-like scalar that is not a plain integer.
     """
-    from ruamel.yaml.error import MarkedYAMLError, YAMLError
-
     if len(text.encode(errors="surrogateescape")) > YAML_BYTES_MAX:
         raise InvalidClusterFile("", f"the file is larger than {YAML_BYTES_MAX} bytes", file=source.name)
     if message := invalid_utf8_message(text):
@@ -59,8 +61,6 @@ def _parse_nodes(text: str) -> tuple[Any, ...]:
 
     They are cached, because parsing is slow, and a command reads its files for their name before it reads the rest.
     """
-    from ruamel.yaml import YAML
-
     yaml = YAML(typ="safe", pure=True)
     yaml.composer.warn_double_anchors = False  # an anchor may be redefined, and the last one wins
     return tuple(yaml.compose_all(_without_separating_tabs(text)))
@@ -68,9 +68,6 @@ def _parse_nodes(text: str) -> tuple[Any, ...]:
 
 def _without_separating_tabs(text: str) -> str:
     """Replace tabs between tokens with spaces: YAML allows them, but the library does not. Tabs in values are kept."""
-    from ruamel.yaml import YAML
-    from ruamel.yaml.tokens import ScalarToken
-
     spaced = _AFTER_INDENTATION.sub(lambda match: match[0].replace("\t", " "), text)
     if spaced == text:
         return text

@@ -15,6 +15,7 @@ from swarmtui.parsing.located import SourceFile
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.file_text import FileText, is_yaml
+lazy from swarmtui.parsing.toml import read_located_toml
 
 NAME_VARIABLE = "COMPOSE_PROJECT_NAME"
 _MAY_HAVE_NAME = re.compile(r"\bname\W*[:=]", re.IGNORECASE)
@@ -107,7 +108,5 @@ def _written_names(file: FileText) -> list[str]:
         entries = (document.get("name") for document in read_yaml(file.text, SourceFile(file.name)))
         names = [entry.value for entry in entries if entry]
     else:
-        from swarmtui.parsing.toml import read_located_toml
-
         names = [read_located_toml(file.text, SourceFile(file.name)).lookup("cluster.name").value]
     return [name for name in names if isinstance(name, str)]

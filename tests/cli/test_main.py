@@ -123,7 +123,7 @@ def test_only_risky_commands_go_through_the_confirmation(swarmtui, monkeypatch):
     async def refuse(*_: Any) -> None:
         raise CommandFailed("nothing was changed")
 
-    monkeypatch.setattr("swarmtui.commands.query.confirmation.confirm_and_run", refuse)
+    monkeypatch.setattr("swarmtui.interpreter.execution.confirm_and_run", refuse)
     assert swarmtui("kill n1") == Outcome(1, "", "swarmtui: nothing was changed\n")
     assert swarmtui("status").code == 0
 

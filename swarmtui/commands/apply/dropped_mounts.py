@@ -17,6 +17,7 @@ from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
+lazy from swarmtui.commands.resources.declared_volumes import ask_engine
 
 
 async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: Iterable[Service]) -> ClusterFile:
@@ -60,8 +61,6 @@ async def _replaced_by_anonymous_volumes(
     dropped = [mount for mount in old_spec.mounts if is_replaced(mount, None)]
     if not dropped:
         return []
-    from swarmtui.commands.resources.declared_volumes import ask_engine  # loads an HTTP client
-
     image = await ask_engine(context, lambda engine: engine.image(new_spec.image))
     return [mount for mount in dropped if is_replaced(mount, image or {})]
 

@@ -18,6 +18,7 @@ from swarmtui.objects.specs import TaskSpec
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile
+lazy from swarmtui.commands.apply.common_data import find_common_data
 
 
 async def find_orphan_writers(
@@ -87,8 +88,6 @@ async def _find_second_writers(
     context: Context, file: ClusterFile, tables: TableSnapshot, old: TaskSpec
 ) -> list[SecondWriter]:
     """Return one service for each volume or directory of `old` to which the file's services would begin to write."""
-    from swarmtui.commands.apply.common_data import find_common_data  # only a cluster with orphans needs it
-
     running = {service.name: service.spec.task_template for service in tables.services if _may_write(service, tables)}
     writers: dict[tuple[str, bool], SecondWriter] = {}
     for name, spec in file.services.items():

@@ -25,6 +25,11 @@ from swarmtui.datadir.markers.kept_containers import release_containers
 from swarmtui.datadir.markers.moved_ports import has_port_table
 from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.util.exception_groups import open_unwrapping_nursery
+lazy from swarmtui.commands.down.named_services import bring_down_services
+lazy from swarmtui.commands.down.option_steps import remove_images, stop_with_options
+lazy from swarmtui.commands.down.report import confirm_deletion, describe_deleted, describe_kept, kept_data_error
+lazy from swarmtui.commands.down.shutdown_timeout import kill_overdue_tasks
+lazy from swarmtui.commands.down.without_cluster import fail_if_compose_has_volumes, remove_project_images
 
 
 async def bring_down(context: Context, options: DownOptions) -> None:
@@ -41,8 +46,6 @@ async def bring_down(context: Context, options: DownOptions) -> None:
         context.out.show(Note(f"{problem}; to delete its volumes, first put it back or delete it for good"))
         return
     if options.services:
-        from swarmtui.commands.down.named_services import bring_down_services  # loads the project's parsers
-
         with warning_of_kills(context.out, subject.directory, options.timeout_s):
             await bring_down_services(context, subject, options)
         return
@@ -67,8 +70,6 @@ async def _finish_without_cluster(context: Context, options: DownOptions) -> Non
     """Do what concerns only the project's files and the engine."""
     if not (options.rmi or options.volumes) or not select(context, Scope.FILES).files:
         return
-    from swarmtui.commands.down.without_cluster import fail_if_compose_has_volumes, remove_project_images
-
     if options.rmi:
         await remove_project_images(context, options)
     if options.volumes and not options.services:
@@ -81,12 +82,8 @@ async def _carry_out(
     """Run one step. The modules that only some options need are imported here, because they are slow to load."""
     match step:
         case DownStep.CONFIRM:
-            from swarmtui.commands.down.report import confirm_deletion
-
             await confirm_deletion(context, subject, facts, is_confirmed=options.yes)
         case DownStep.STOP_WITH_OPTIONS:
-            from swarmtui.commands.down.option_steps import stop_with_options
-
             with warning_of_kills(context.out, subject.directory, options.timeout_s):
                 await stop_with_options(context, subject.directory, facts, options)
         case DownStep.STOP:
@@ -95,8 +92,6 @@ async def _carry_out(
             await remove_leftovers(context, subject.record)
             context.out.show(Note(f"{facts.name} is not running"))
         case DownStep.REMOVE_IMAGES:
-            from swarmtui.commands.down.option_steps import remove_images
-
             await remove_images(context, subject.directory, options)
         case DownStep.DELETE_DATA:
             await _delete(context, subject, facts)
@@ -116,8 +111,6 @@ async def _stop(context: Context, directory: Path, name: str, timeout_s: float |
     if await machine.wake_host(directory):
         async with open_unwrapping_nursery() as nursery:
             if timeout_s is not None:
-                from swarmtui.commands.down.shutdown_timeout import kill_overdue_tasks
-
                 nursery.start_soon(kill_overdue_tasks, context, directory, timeout_s)
             await shut_down(context, directory, name, with_progress=True, timeout_s=timeout_s)
             nursery.cancel_scope.cancel()
@@ -131,8 +124,6 @@ async def _stop(context: Context, directory: Path, name: str, timeout_s: float |
 
 
 async def _delete(context: Context, subject: DownSubject, facts: DownFacts) -> None:
-    from swarmtui.commands.down.report import describe_deleted, describe_kept, kept_data_error
-
     directory = subject.directory
     record = subject.record
     if subject.target is DownTarget.CLUSTER:

@@ -27,6 +27,10 @@ from swarmtui.datadir.user_state import registered_directory
 from swarmtui.objects.records import Service
 from swarmtui.project.file_text import is_yaml
 from swarmtui.project.stated_name import compose_name
+lazy from swarmtui.commands.down.rules import UNKNOWN_FILES, read_rules
+lazy from swarmtui.commands.down.second_file import without_other_files
+lazy from swarmtui.commands.down.unsaved_state import read_records
+lazy from swarmtui.commands.loading.file_choice import describe_other_default_files
 
 
 class DownSubject(Struct, frozen=True):
@@ -137,8 +141,6 @@ async def read_down_facts(context: Context, subject: DownSubject, options: DownO
         facts = attrs.evolve(facts, identity=identity)
     if not options.volumes:
         return attrs.evolve(facts, compose_advice=_compose_advice(context, subject))
-    from swarmtui.commands.down.rules import UNKNOWN_FILES, read_rules  # loads the project's parsers
-
     if subject.target is DownTarget.ABANDONED:  # its path may hold another project by now
         return attrs.evolve(
             facts, rules=UNKNOWN_FILES, volumes=await find_volumes(context, subject.record, None, UNKNOWN_FILES)
@@ -146,8 +148,6 @@ async def read_down_facts(context: Context, subject: DownSubject, options: DownO
     facts = _with_removed_namesakes(context, subject, facts)
     selection = subject.selection or select_files_of(context, subject.directory)
     if subject.target is DownTarget.CLUSTER and not (context.place.selector or context.place.project.name):
-        from swarmtui.commands.loading.file_choice import describe_other_default_files
-
         as_in_compose = files_in_compose(context, selection, manifest)
         if problem := describe_other_default_files(context, as_in_compose, options.typed):
             return attrs.evolve(facts, other_files_problem=problem)
@@ -161,9 +161,6 @@ async def read_down_facts(context: Context, subject: DownSubject, options: DownO
 
 async def _only_of_second_file(context: Context, subject: DownSubject, selection: Selection, rules: Rules) -> Rules:
     """Narrow the rules to what only the named file uses. If the cluster's state is unreadable, they delete nothing."""
-    from swarmtui.commands.down.second_file import without_other_files
-    from swarmtui.commands.down.unsaved_state import read_records
-
     records: Sequence[object] | None = ()
     if holds_cluster(subject.directory):
         records = await read_records(context, subject.directory)

@@ -28,6 +28,7 @@ from swarmtui.engine.labels import (
     slot_volume_key,
 )
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
+lazy from swarmtui.commands.interactive.containers import connect_to_engine
 
 if TYPE_CHECKING:
     from swarmtui.engine.api import Engine
@@ -132,8 +133,6 @@ async def _engine_volumes(engine: Engine, record: ClusterRecord, mounted_by_name
 @contextlib.asynccontextmanager
 async def engine_of_volumes(address: str, record: ClusterRecord) -> AsyncIterator[Engine]:
     """Connect to an engine that holds the cluster's volumes. Raises CommandFailed."""
-    from swarmtui.commands.interactive.containers import connect_to_engine  # loads an HTTP client
-
     try:
         async with connect_to_engine(address) as engine:
             yield engine

@@ -28,6 +28,7 @@ from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import NodeRole, RestartCondition, TaskState
 from swarmtui.placement.filters import is_available
 from swarmtui.wire.host_calls import PowerAction
+lazy from swarmtui.agent.task.volumes import uses_volumes
 
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
@@ -160,8 +161,6 @@ def _with_tasks_ended(view: TargetView, task_ids: Collection[str]) -> TargetView
 
 def _may_have_volumes(task: Task) -> bool:
     """Whether a replacement may have to wait for the task's volumes. A container can get some from its image."""
-    from swarmtui.agent.task.volumes import uses_volumes  # slow to import, and only `pause` needs it
-
     return task.spec.is_container or uses_volumes(task.spec.container_spec)
 
 

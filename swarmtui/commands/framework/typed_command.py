@@ -4,6 +4,8 @@ from collections.abc import Sequence
 
 from msgspec import Struct
 
+lazy from swarmtui.commands.framework.typed_words import hide_secrets, shell_line
+
 
 class TypedCommand(Struct, frozen=True):
     name: str
@@ -12,7 +14,5 @@ class TypedCommand(Struct, frozen=True):
 
     def with_options(self, global_options: Sequence[str] = (), options: Sequence[str] = ()) -> str:
         """Return a line for a shell, which hides the values that may be secret."""
-        from swarmtui.commands.framework.typed_words import hide_secrets, shell_line  # slow to import
-
         words = ["swarmtui", *self.global_words, *global_options, self.name, *options, *self.words]
         return shell_line(hide_secrets(words))

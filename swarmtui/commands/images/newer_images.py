@@ -10,6 +10,7 @@ from swarmtui.engine.labels import CLUSTER, SERVICE
 from swarmtui.engine.leftovers import cluster_engines
 from swarmtui.objects.records import Service
 from swarmtui.objects.updates import is_rolling_back
+lazy from swarmtui.commands.interactive.containers import connect_to_engine
 
 if TYPE_CHECKING:
     from swarmtui.engine.api import Engine
@@ -24,8 +25,6 @@ async def newer_images(context: Context, services: Iterable[Service]) -> dict[st
     pinned = [service for service in services if service.image_id]
     if not pinned:
         return {}
-    from swarmtui.commands.interactive.containers import connect_to_engine  # loads an HTTP client
-
     newer_ids = {}
     for address in cluster_engines(context.cluster.directory, context.place.environment):
         with suppress(TaskUnreachable):  # the tasks report an unreachable engine

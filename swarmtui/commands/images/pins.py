@@ -2,7 +2,6 @@
 
 from collections.abc import Collection, Iterable
 from contextlib import aclosing, suppress
-from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -14,15 +13,13 @@ from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import stack_of
-
-if TYPE_CHECKING:
-    from swarmtui.engine.api import Engine
+lazy from swarmtui.commands.images.build import tagged_image
+lazy from swarmtui.commands.resources.declared_volumes import ask_engine
+lazy from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 
 
 def refuse_image_of_other_checkout(context: Context, service: Service, image_id: str) -> None:
     """Raise CommandFailed if the project builds this service's image, but another checkout has built this one."""
-    from swarmtui.commands.images.build import tagged_image  # loads the project's parsers
-
     if not built_image(service.spec):
         return
     if stack_of(service.spec.labels):
@@ -35,7 +32,6 @@ def refuse_image_of_other_checkout(context: Context, service: Service, image_id:
 
 async def add_pin_tags(context: Context, services: Iterable[Service]) -> None:
     """Tag the services' pinned images now. The host does the same, but only once a node has used the engine."""
-    from swarmtui.commands.resources.declared_volumes import ask_engine  # loads an HTTP client
 
     async def add_tags(engine: Engine) -> None:
         record_image_engine(context.cluster.directory, engine.address)
@@ -62,8 +58,6 @@ async def remove_pin_tags(
 
 async def _remove_from_engine(address: str, repository: str, services: Collection[str] | None) -> str | None:
     """Remove the tags from one engine. Return why some were kept, or None if all are gone."""
-    from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
-
     reason = None
     try:
         async with aclosing(Engine(address)) as engine:

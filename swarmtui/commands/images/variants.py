@@ -5,14 +5,13 @@ from contextlib import aclosing
 
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.image_platform import is_for_platform
+lazy from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 
 
 async def lacks_variant(shell: Mapping[str, str], image: str, platform: str) -> bool:
     """Whether the engine has the image, but not for this `platform`. Without a platform, any variant will do."""
     if not platform:
         return False
-    from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
-
     try:
         async with aclosing(Engine(find_engine(shell))) as engine:
             if await engine.image(image) is None:

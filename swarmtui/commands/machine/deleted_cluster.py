@@ -14,6 +14,8 @@ from swarmtui.datadir.host_info import parse_host_directory
 from swarmtui.datadir.manifest_file import has_manifest
 from swarmtui.engine.labels import CLUSTER, NODE
 from swarmtui.platforms.psutil_errors import UNREADABLE
+lazy from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+lazy from swarmtui.engine.removal import remove_containers
 
 END_TIMEOUT_S = 60.0  # longer than most tasks take to stop
 POLL_INTERVAL_S = 0.2
@@ -50,8 +52,6 @@ def _has_host(directories: Collection[Path]) -> bool:
 
 async def _has_one_off_container(address: str, cluster_id: str) -> bool:
     """Whether a container of `run` is still running. Unlike a task's container, it has no label that names a node."""
-    from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
-
     with suppress(EngineAway, EngineRefused):
         async with aclosing(Engine(address)) as engine:
             running = await engine.list_containers({CLUSTER: cluster_id}, status=["running", "paused"])
@@ -61,9 +61,6 @@ async def _has_one_off_container(address: str, cluster_id: str) -> bool:
 
 async def remove_leftovers(context: Context, record: ClusterRecord) -> None:
     """Remove the containers and networks of a cluster that has ended, because they would block Compose."""
-    from swarmtui.engine.api import EngineAway, EngineRefused  # loads an HTTP client
-    from swarmtui.engine.removal import remove_containers
-
     for address in record.engines:
         try:
             await remove_containers(address, {CLUSTER: record.manifest.id}, with_networks=True)

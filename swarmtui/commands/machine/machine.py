@@ -32,6 +32,25 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.util import loopback
 from swarmtui.util.threads import run_in_thread
+lazy from swarmtui.client.cluster import connect_to
+lazy from swarmtui.commands.interactive.attach import Incomplete, TaskUnreachable, attach_terminal
+lazy from swarmtui.commands.interactive.one_off import CannotRun, command_as_user, prepare_one_off
+lazy from swarmtui.commands.machine.child import NOT_FOUND, run_program, wait_for_pid
+lazy from swarmtui.commands.machine.force_down import clean_up_after_host, signal_shutdown, wake_host
+lazy from swarmtui.commands.machine.start_host import START_LIMIT_S, HostFailed, ensure_host
+lazy from swarmtui.demo import default_cluster_file
+lazy from swarmtui.host.provision.create import ClusterExists, CreationFailed, create_cluster
+lazy from swarmtui.host.provision.recovery import RecoveryRefused, force_new_cluster, survey_managers
+lazy from swarmtui.host.provision.restore import (
+    StateWriter,
+    build_cluster_file,
+    read_backup,
+    read_copy,
+    with_relative_paths,
+)
+lazy from swarmtui.inspection.port_lookup import find_port_holder
+lazy from swarmtui.inspection.usage import measure_usage, memory_bytes_of_machine
+lazy from swarmtui.platforms.ports import bind_error, has_listener
 
 if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
@@ -64,8 +83,6 @@ class ThisMachine:
         return default_cluster_parent()
 
     def default_project_text(self) -> str:
-        from swarmtui.demo import default_cluster_file
-
         try:
             return default_cluster_file().read_text(encoding="utf-8")
         except OSError:
@@ -81,13 +98,9 @@ class ThisMachine:
         backup: Backup | None = None,
         former: ClusterRecord | None = None,
     ) -> Manifest | None:
-        from swarmtui.host.provision.create import ClusterExists, CreationFailed, create_cluster
-
         plant = None
         is_copy = backup is not None and backup.is_copy
         if backup is not None:
-            from swarmtui.host.provision.restore import StateWriter, with_relative_paths
-
             plant = StateWriter(with_relative_paths(backup))
 
         def may_replace(directory: Path) -> bool:
@@ -106,17 +119,12 @@ class ThisMachine:
         return find_copy_source(directory)
 
     def read_backup(self, path: Path) -> Backup:
-        from swarmtui.host.provision.create import CreationFailed
-        from swarmtui.host.provision.restore import read_backup, read_copy
-
         try:
             return read_copy(path) if path.is_dir() else read_backup(path)
         except CreationFailed as error:
             raise CommandFailed(str(error)) from None
 
     def cluster_file_from_backup(self, backup: Backup) -> ClusterFile:
-        from swarmtui.host.provision.restore import build_cluster_file
-
         return build_cluster_file(backup.head)
 
     def manifest(self, directory: Path) -> Manifest:
@@ -129,8 +137,6 @@ class ThisMachine:
         return running_host(directory) is not None
 
     async def ensure_host(self, directory: Path, timeout_s: float = 0.0) -> None:
-        from swarmtui.commands.machine.start_host import START_LIMIT_S, HostFailed, ensure_host
-
         try:
             await ensure_host(directory, limit_s=max(timeout_s, START_LIMIT_S))
         except HostFailed as error:
@@ -145,25 +151,17 @@ class ThisMachine:
         return ""
 
     async def wake_host(self, directory: Path) -> bool:
-        from swarmtui.commands.machine.force_down import wake_host
-        from swarmtui.commands.machine.start_host import HostFailed
-
         try:
             return await wake_host(directory) is not None
         except HostFailed as error:
             raise CommandFailed(str(error)) from None
 
     def force_shutdown(self, directory: Path) -> None:
-        from swarmtui.commands.machine.force_down import signal_shutdown
-
         info = running_host(directory)
         if info is not None:
             signal_shutdown(info)
 
     async def kill_leftovers(self, directory: Path) -> Sequence[str]:
-        from swarmtui.commands.machine.force_down import clean_up_after_host
-        from swarmtui.commands.machine.start_host import HostFailed
-
         try:
             return await clean_up_after_host(directory, self.manifest(directory).id)
         except HostFailed as error:
@@ -185,24 +183,18 @@ class ThisMachine:
             raise CommandFailed(f"cannot delete {directory}: {error.strerror}") from None
 
     def survey_managers(self, directory: Path) -> Sequence[ManagerSurvey]:
-        from swarmtui.host.provision.recovery import survey_managers
-
         try:
             return survey_managers(directory)
         except UnreadableCluster as error:
             raise CommandFailed(str(error)) from None
 
     def force_new_cluster(self, directory: Path, node: str) -> Epoch:
-        from swarmtui.host.provision.recovery import RecoveryRefused, force_new_cluster
-
         try:
             return force_new_cluster(directory, node)
         except RecoveryRefused as error:
             raise CommandFailed(str(error)) from None
 
     def connect(self, directory: Path) -> AbstractAsyncContextManager[Cluster]:
-        from swarmtui.client.cluster import connect_to
-
         is_task = not Layout(directory).nodes.is_dir()  # a task's SWARMTUI_CLUSTER directory has no `nodes`
         if not is_task and running_host(directory) is None and not is_locked(directory):
             # Nodes do not outlive their host, so anything that answers at their addresses belongs to another cluster,
@@ -211,23 +203,15 @@ class ThisMachine:
         return connect_to(directory, prefers_socket=True)
 
     async def is_port_open(self, port: int) -> bool:
-        from swarmtui.platforms.ports import has_listener
-
         return has_listener(port)
 
     def has_listener_at(self, host: str, port: int) -> bool:
-        from swarmtui.platforms.ports import has_listener
-
         return has_listener(port, [host])
 
     def is_port_taken(self, port: int) -> bool:
-        from swarmtui.platforms.ports import bind_error
-
         return bind_error(loopback.IPV4, port) == errno.EADDRINUSE
 
     def find_port_holder(self, port: int, host: str = "") -> PortHolder:
-        from swarmtui.inspection.port_lookup import find_port_holder
-
         return find_port_holder(port, host)
 
     async def run_program(
@@ -240,28 +224,18 @@ class ThisMachine:
         *,
         fails_on_signal: bool = False,
     ) -> int:
-        from swarmtui.commands.machine.child import run_program
-
         return await run_program(argv, environment, grace_s, left_s, directory, fails_on_signal=fails_on_signal)
 
     async def wait_for_pid(self, pid: int) -> None:
-        from swarmtui.commands.machine.child import wait_for_pid
-
         await wait_for_pid(pid)
 
     async def measure_usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
-        from swarmtui.inspection.usage import measure_usage
-
         return await run_in_thread(measure_usage, pids)
 
     def memory_bytes(self) -> int:
-        from swarmtui.inspection.usage import memory_bytes_of_machine
-
         return memory_bytes_of_machine()
 
     async def attach(self, socket: str, *, is_terminal: bool, keys: bytes | None) -> int:
-        from swarmtui.commands.interactive.attach import Incomplete, TaskUnreachable, attach_terminal
-
         try:
             return await attach_terminal(socket, is_terminal=is_terminal, keys=keys)
         except TaskUnreachable as error:
@@ -270,8 +244,6 @@ class ThisMachine:
             raise FailedWith(str(error), error.exit_code) from None
 
     def command_as_user(self, user: str, command: Sequence[str]) -> tuple[str, ...]:
-        from swarmtui.commands.interactive.one_off import CannotRun, command_as_user
-
         try:
             return command_as_user(user, command)
         except CannotRun as error:
@@ -286,9 +258,6 @@ class ThisMachine:
         project: Project,
         shell: Mapping[str, str],
     ) -> Iterator[Program]:
-        from swarmtui.commands.interactive.one_off import CannotRun, prepare_one_off
-        from swarmtui.commands.machine.child import NOT_FOUND
-
         try:
             with prepare_one_off(service, entrypoint, command, project, shell) as program:
                 yield program

@@ -21,6 +21,8 @@ from swarmtui.engine.leftovers import node_engines
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.version import rank
+lazy from swarmtui.engine.adopted_volumes import adopt_volumes
+lazy from swarmtui.engine.api import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused
 
 FIRST_TO_KEEP_VOLUMES = "0.6.0"
 
@@ -116,10 +118,6 @@ async def preserve_anonymous_volumes(directory: Path) -> list[str]:
 
 async def _protect_volumes(address: str, directory: Path) -> str:
     """Adopt the cluster's anonymous volumes in one engine. Return an error message, or "" if there is none to show."""
-    # These modules are imported late, because they load an HTTP client.
-    from swarmtui.engine.adopted_volumes import adopt_volumes
-    from swarmtui.engine.api import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused
-
     try:
         async with aclosing(Engine(address)) as engine:
             with trio.fail_after(CONNECT_LIMIT_S):

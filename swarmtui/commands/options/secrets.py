@@ -10,6 +10,7 @@ from swarmtui.objects.secret_references import CONFIG, KINDS, SECRET, reference_
 from swarmtui.objects.specs import ContainerSpec, FileReference, ServiceSpec
 from swarmtui.parsing.tables import FileTable, Problems
 from swarmtui.project.compose.secrets import REFERENCE_KEYS, read_reference
+lazy from swarmtui.client.secrets import reference_binder
 
 
 def parse_reference(text: str) -> FileReference:
@@ -61,8 +62,6 @@ async def make_id_resolver(context: Context, arguments: Arguments) -> Callable[[
     """Return a function that fills in the IDs of the secrets and configs that these options add to a spec."""
     if not any(_added_references(kind, arguments) for kind in KINDS):
         return lambda spec: spec
-    from swarmtui.client.secrets import reference_binder
-
     return await reference_binder(context.cluster)
 
 

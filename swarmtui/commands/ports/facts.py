@@ -9,6 +9,7 @@ from swarmtui.commands.ports.moved.choose import fixed_ports
 from swarmtui.commands.ports.problems import PortProblem
 from swarmtui.commands.ports.refusals import Start, describe_fixed_port, find_port_problem
 from swarmtui.commands.ports.taken.other_checkouts import describe_shared_ports, find_shared_ports
+lazy from swarmtui.commands.ports.moved.warnings import describe_old_ports
 
 
 class PortFacts(Struct, frozen=True):
@@ -28,8 +29,6 @@ async def read_port_facts(
     services = project.services.values()
     warnings = describe_shared_ports(await find_shared_ports(context, project, services))
     if moves_ports:
-        from swarmtui.commands.ports.moved.warnings import describe_old_ports  # most projects move no ports
-
         for port, name in fixed_ports(services).items():
             warnings.append(str(describe_fixed_port(project.services[name], port, project)))
         warnings += await describe_old_ports(context, project, services)

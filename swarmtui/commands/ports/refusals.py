@@ -33,6 +33,7 @@ from swarmtui.objects.port_waits import called_dependencies, index_by_name
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import PortConfig, ServiceSpec, replicas_of
 from swarmtui.util.prose import join_names
+lazy from swarmtui.commands.ports.shared_networks import find_doubled_dependencies
 
 
 class Start(Struct, frozen=True, kw_only=True):
@@ -134,8 +135,6 @@ async def _dependencies_of_other_clusters(context: Context, start: Start) -> lis
 async def _shared_networks(context: Context, start: Start) -> list[_Evidence]:
     if not start.project.has_containers:
         return []
-    from swarmtui.commands.ports.shared_networks import find_doubled_dependencies  # loads an HTTP client
-
     doubled = await find_doubled_dependencies(context, start.project, start.services)
     return [_Evidence(name, problem) for name, problem in doubled]
 

@@ -28,6 +28,7 @@ from swarmtui.util.exception_groups import primary_error
 from swarmtui.util.prose import join_names
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import NodePower, Power
+lazy from swarmtui.host.provision.recovery import lost_managers
 
 if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
@@ -125,8 +126,6 @@ async def _find_voters(cluster: Cluster, managers: Sequence[NodePower]) -> Seque
 
 
 def _lost_voters(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[ManagerSurvey]:
-    from swarmtui.host.provision.recovery import lost_managers
-
     off_names = [node.name for node in voters if node.power in OFF]
     refused = [node.name for node in voters if node.power is Power.REFUSED]
     try:

@@ -19,11 +19,12 @@ from swarmtui.objects.records import Cluster, Config, Node, Secret, Service, Tas
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, Power
 from swarmtui.wire.node_calls import Consistency, Records
+lazy from swarmtui.commands.framework.effects import TargetView
+lazy from swarmtui.health.verdict import judge_services
 
 if TYPE_CHECKING:
     from swarmtui import client
     from swarmtui.client.status import ClusterStatus
-    from swarmtui.commands.framework.effects import TargetView
     from swarmtui.health.verdict import ServiceVerdict
 
 HOST_TIMEOUT_S = 0.3
@@ -62,8 +63,6 @@ class TableSnapshot(Struct, frozen=True):
 
     def verdicts(self) -> list[ServiceVerdict]:
         """Return each service with its tasks and an assessment of its health."""
-        from swarmtui.health.verdict import judge_services  # listings do not need it
-
         return judge_services(self.services, self.tasks, self.nodes)
 
     def row_format(self, context: Context, arguments: Arguments) -> RowFormat:
@@ -151,7 +150,6 @@ async def paused_nodes(cluster: client.Cluster) -> set[str]:
 
 async def fetch_view(context: Context, *tables: str) -> TargetView:
     """Fetch the status and these tables concurrently, for resolving targets and predicting effects."""
-    from swarmtui.commands.framework.effects import TargetView  # slow to import, and listings do not need it
 
     async def fetch_tables() -> TableSnapshot:
         if not tables:

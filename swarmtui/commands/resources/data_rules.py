@@ -10,6 +10,7 @@ from swarmtui.datadir.markers.shared_volumes import SharedVolumes, record_shared
 from swarmtui.objects.stacks import prefix_of
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.project.cluster_file import ClusterFile
+lazy from swarmtui.agent.task.volumes import used_volumes
 
 # Every valid volume name matches this. Other names are skipped, because a marker file is named after its volume.
 _VOLUME_NAME = re.compile(r"[\w-][\w.-]{0,180}")
@@ -54,8 +55,6 @@ def _process_volume_names(file: ClusterFile) -> dict[str, str]:
     """Return the `name` of each volume that a process uses, by its key."""
     if not file.volume_names:
         return {}
-    from swarmtui.agent.task.volumes import used_volumes  # most projects do not need it
-
     processes = (spec.task_template for spec in file.services.values() if not spec.task_template.is_container)
     used_keys = {key for process in processes for key in used_volumes(process.container_spec, file.volume_names)}
     return {key: name for key, name in file.volume_names.items() if key in used_keys and _VOLUME_NAME.fullmatch(key)}

@@ -15,6 +15,9 @@ from swarmtui.engine.labels import network_name
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS, NetworkSpec
 from swarmtui.objects.specs import ServiceSpec, replicas_of
+lazy from swarmtui.commands.resources.declared_volumes import ask_engine
+lazy from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+lazy from swarmtui.engine.networks import enable_mac_addresses, find_network
 
 
 async def with_cluster_networks(
@@ -28,8 +31,6 @@ async def with_cluster_networks(
     external_names -= set(BUILT_IN_NETWORKS)
     if not external_names:
         return services
-    from swarmtui.commands.resources.declared_volumes import ask_engine  # loads an HTTP client
-
     manifest = context.cluster.manifest
     replacements = {}
     for network in await cluster_networks(context, (await fetch(context, "service", consistent=True)).services):
@@ -79,10 +80,6 @@ async def find_network_problem(
                 with_mac_address[service.name] = attachments
     if not networks and not with_mac_address:
         return ""
-    # This module is imported late, because it loads an HTTP client.
-    from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-    from swarmtui.engine.networks import enable_mac_addresses, find_network
-
     try:
         async with contextlib.aclosing(Engine(find_engine(context.place.environment))) as engine:
             for network in networks.values():

@@ -13,6 +13,7 @@ from swarmtui.objects.file_labels import reads_dot_env
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import UnfilledPipe, read_user_file
+lazy from swarmtui.datadir.private_files import provide_private_files
 
 
 def record_piped_env(directory: Path, env_file: Path, services: Iterable[ServiceSpec]) -> None:
@@ -39,8 +40,6 @@ def _copy_pipe(directory: Path, pipe: Path) -> None:
         return  # nobody writes to it now, so an earlier copy stays
     try:
         if running_host(directory) is None:
-            from swarmtui.datadir.private_files import provide_private_files  # slow to import
-
             provide_private_files(Layout(directory), read_manifest(directory))
         save_piped_env(directory, pipe, text)
     except OSError as error:

@@ -33,6 +33,7 @@ from swarmtui.objects.stacks import stack_of
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.secrets import ValueSource, secret_variables, sources_used_by
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.client.secrets import staging_operation
 
 if TYPE_CHECKING:
     from swarmtui.client.secrets import Values
@@ -140,8 +141,6 @@ def recorded_sources(directory: Path, service: Service) -> dict[tuple[str, str],
 
 def plan_value(context: Context, source: ValueSource, tables: TableSnapshot) -> Create | Update | None:
     """Return the write that stores the source's value, or None if that is stored. Raises CommandFailed and Refused."""
-    from swarmtui.client.secrets import staging_operation  # slow to import
-
     with read_value(source) as value:
         labels = _labels_to_store(context, source, value, tables)
         newest = newest_by_name(tables.values).get((source.kind, source.name.lower()))
@@ -201,8 +200,6 @@ def _may_change(stack: str, stored: Secret | Config, services: Iterable[Service]
 
 def require_same_value(context: Context, stored: Secret | Config, value: bytes | bytearray) -> None:
     """Raise CommandFailed unless a secret or config of another owner has this value. It may be used, not changed."""
-    from swarmtui.client.secrets import staging_operation
-
     kind = stored.TABLE
     stack = stack_of(stored.labels)
     if staging_operation(value_store(context, kind), stored, stored.name, value, stored.labels):

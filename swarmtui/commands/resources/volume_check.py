@@ -7,6 +7,8 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import MountType
+lazy from swarmtui.commands.interactive.one_off import Project
+lazy from swarmtui.commands.resources.declared_volumes import find_volume_problems
 
 
 async def find_declared_volume_problems(
@@ -20,8 +22,5 @@ async def find_declared_volume_problems(
     }
     if not mounts:
         return [], []
-    from swarmtui.commands.interactive.one_off import Project
-    from swarmtui.commands.resources.declared_volumes import find_volume_problems  # loads an HTTP client
-
     env = Project(project, "", manifest, {}).task_environment(context.place.environment)
     return await find_volume_problems(context, mounts.values(), env)

@@ -16,6 +16,7 @@ from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.file_text import is_yaml
+lazy from swarmtui.commands.selection.includes import is_included
 
 
 class Surroundings:
@@ -124,8 +125,6 @@ class Surroundings:
         is_cluster_toml = cluster_project.paths[0].name == CLUSTER_FILE_NAME
         if is_cluster_toml and not any(map(files.project_file_in, self.upward_directories(cluster))):
             return None  # COMPOSE_FILE does not apply to a cluster.toml
-        from swarmtui.commands.selection.includes import is_included  # slow: loads the project parsers
-
         cluster_paths = cluster_project.trusted_paths(cluster.parent)
         return None if is_included(project.paths[0], cluster_paths, piped, self._env_files) else project
 

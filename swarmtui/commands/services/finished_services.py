@@ -10,6 +10,7 @@ from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.jobs import has_finished
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
+lazy from swarmtui.commands.loading.project import read_cluster_project
 
 
 def services_to_skip(context: Context, view: TargetView) -> set[str]:
@@ -43,8 +44,6 @@ def services_to_skip(context: Context, view: TargetView) -> set[str]:
 
 def _active_services(context: Context) -> set[str]:
     """Return the services of the command's files and profiles, or none if the files cannot be read."""
-    from swarmtui.commands.loading.project import read_cluster_project  # loads the project's parsers
-
     try:
         selection = select_files_of(context, context.cluster.directory)
         if not selection.files:

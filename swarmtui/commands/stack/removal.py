@@ -18,6 +18,7 @@ from swarmtui.datadir.markers.shell_variables import release_withheld_names
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import KINDS
 from swarmtui.objects.stacks import stack_of
+lazy from swarmtui.commands.interactive.containers import remove_stack_network
 
 
 def stack_services(stack: str, services: Iterable[Service]) -> list[Service]:
@@ -69,8 +70,6 @@ async def _wait_and_remove_network(context: Context, stack: str, services: Seque
     for service in services:
         await wait_until_stopped(context, service, hint_command=f"swarmtui stack ps {stack}")
     if any(service.spec.task_template.is_container for service in services):
-        from swarmtui.commands.interactive.containers import remove_stack_network
-
         try:
             await remove_stack_network(context.cluster.directory, context.cluster.manifest.id, stack)
         except TaskUnreachable as error:

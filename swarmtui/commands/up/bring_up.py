@@ -30,6 +30,13 @@ from swarmtui.commands.up.plan import UpPlan, plan_up
 from swarmtui.engine.one_writer import warning_texts
 from swarmtui.wire import codec
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
+lazy from swarmtui.commands.images.early_pulls import pull_before_nodes
+lazy from swarmtui.commands.machine.shutdown import down_line
+lazy from swarmtui.commands.up.apply import apply_and_wait
+lazy from swarmtui.commands.up.foreground import stay_in_foreground, stop_project
+lazy from swarmtui.commands.up.result import show_addresses
+lazy from swarmtui.commands.up.upgrade import upgrade_if_older
+lazy from swarmtui.commands.watch.actions import watch_project
 
 STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  # shown after Ctrl-C
 MAY_START = "the cluster may be starting; check it with: swarmtui status"
@@ -78,8 +85,6 @@ async def _decide_and_prepare(
 async def _pull_before_nodes(context: Context, options: UpOptions, project: LoadedProject) -> None:
     if project.file is None or not project.has_containers or options.pull:  # --pull has dealt with every image
         return
-    from swarmtui.commands.images.early_pulls import pull_before_nodes  # imported only when needed
-
     await pull_before_nodes(context, project.file, project.directory, quiet=options.quiet_pull)
 
 
@@ -92,8 +97,6 @@ async def _decide(context: Context, options: UpOptions, project: LoadedProject) 
 
 
 async def _up_in_foreground(context: Context, deployment: Deployment, plan: UpPlan) -> None:
-    from swarmtui.commands.up.foreground import stay_in_foreground
-
     async def apply(context: Context, on_applied: Callable[[], None]) -> int:
         return await _apply_project(context, deployment, plan, on_applied)
 
@@ -110,23 +113,16 @@ async def _up_with_console(context: Context, deployment: Deployment, plan: UpPla
     async def start_and_apply(context: Context, health_timeout_s: float, on_applied: Callable[[], None]) -> None:
         if not deployment.was_running:
             await _start_or_upgrade_host(context, deployment, plan)
-        from swarmtui.commands.up.apply import apply_and_wait
-
         async with context.machine.connect(directory) as cluster:
             await apply_and_wait(
                 attrs.evolve(context, connected_cluster=cluster), deployment, plan, health_timeout_s, on_applied
             )
 
     async def stop(context: Context) -> None:
-        from swarmtui.commands.machine.shutdown import down_line
-        from swarmtui.commands.up.foreground import stop_project
-
         await stop_project(context, context.out, deployment)
         context.out.show(down_line(deployment.manifest.name))
 
     async def watch(context: Context, on_edit: EditListener) -> None:
-        from swarmtui.commands.watch.actions import watch_project
-
         async with context.machine.connect(directory) as cluster:
             await watch_project(attrs.evolve(context, connected_cluster=cluster), deployment.options, on_edit)
 
@@ -141,8 +137,6 @@ async def up_detached(context: Context, deployment: Deployment, plan: UpPlan) ->
         connected = attrs.evolve(context, connected_cluster=cluster)
         failures = await _apply_project(connected, deployment, plan, lambda: None)
         if deployment.options.watch:
-            from swarmtui.commands.watch.actions import watch_project
-
             await watch_project(connected, deployment.options)
     if failures:
         raise SomeFailed(1)
@@ -150,9 +144,6 @@ async def up_detached(context: Context, deployment: Deployment, plan: UpPlan) ->
 
 async def _apply_project(context: Context, deployment: Deployment, plan: UpPlan, on_applied: Callable[[], None]) -> int:
     """Apply the project, wait until it is healthy, and return the number of failures."""
-    from swarmtui.commands.up.apply import apply_and_wait  # slow to import, so it is preloaded during startup
-    from swarmtui.commands.up.result import show_addresses
-
     failures = await apply_and_wait(context, deployment, plan, on_applied=on_applied)
     for warning in describe_files_in_project(deployment.project.directory):
         context.out.show(Note(warning))
@@ -173,8 +164,6 @@ async def _start_or_upgrade_host(context: Context, deployment: Deployment, plan:
         await start_host(context, directory, timeout_s)
     context.interrupted = STILL_RUNNING
     if plan.may_upgrade:
-        from swarmtui.commands.up.upgrade import upgrade_if_older
-
         await upgrade_if_older(context, directory, deployment.manifest.name, timeout_s)
     if why_not := context.machine.register(directory):
         context.out.show(Note(why_not))

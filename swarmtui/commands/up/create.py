@@ -28,6 +28,9 @@ from swarmtui.datadir.markers.no_deps import record_start
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.manifest import Manifest
+lazy from swarmtui.commands.images.provide import provide_images
+lazy from swarmtui.commands.up.take_back import take_back_volumes
+lazy from swarmtui.commands.up.taken_names import claim_names
 
 
 class Deployment(Struct, frozen=True):
@@ -49,8 +52,6 @@ async def prepare_cluster(
     for step in steps:
         match step:
             case Prepare.TAKE_BACK_VOLUMES:
-                from swarmtui.commands.up.take_back import take_back_volumes  # loads an HTTP client
-
                 assert isinstance(project.origin, FormerCluster)
                 former = await take_back_volumes(context, project.origin.record, has_containers=project.has_containers)
                 project = attrs.evolve(project, origin=FormerCluster(former, project.origin.identity))
@@ -60,8 +61,6 @@ async def prepare_cluster(
                 _record_project(context, options, project, state)
                 await record_own_ports(context, options, project, is_running=was_running)
             case Prepare.CLAIM_NAMES:
-                from swarmtui.commands.up.taken_names import claim_names  # loads an HTTP client
-
                 await claim_names(context, project, was_running=was_running)
     return Deployment(options, project, context.machine.manifest(project.directory), was_running)
 
@@ -70,8 +69,6 @@ async def provide_project_images(
     context: Context, options: UpOptions, project: LoadedProject, locks: ExitStack
 ) -> LoadedProject:
     """Pull and build the project's images, and return the project with the IDs of the built ones in its specs."""
-    from swarmtui.commands.images.provide import provide_images  # imported only when needed
-
     assert project.file is not None
     kept_locks = locks if project.selection is not None else None  # tests start in parallel
     directory = project.env_file.parent

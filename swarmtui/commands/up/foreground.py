@@ -21,6 +21,7 @@ from swarmtui.commands.waiting.task_exits import ExitWatcher
 from swarmtui.datadir.layout import Layout
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
+lazy from swarmtui.commands.watch.actions import watch_project
 
 LOG_RETRY_S = 1.0  # delay before reopening the log stream
 LAST_OUTPUT_S = 1.0  # for the last lines of a task to arrive after its exit
@@ -115,8 +116,6 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
         stopping.set()
 
     async def watch_files(connected: Context) -> None:
-        from swarmtui.commands.watch.actions import watch_project  # slow to import
-
         await _run_showing_errors(partial(watch_project, options=options), connected)
 
     async def follow_output(connected: Context) -> None:

@@ -10,6 +10,7 @@ from swarmtui.commands.framework.signals import raising_on_signal
 from swarmtui.commands.query.running_task import TARGET, locate_task
 from swarmtui.objects.records import Task
 from swarmtui.util.screen_text import one_line
+lazy from swarmtui.commands.machine.container_commands import attach_container
 
 DEFAULT_DETACH_KEYS = "ctrl-p,ctrl-q"
 LAST_LINES = 10
@@ -68,8 +69,6 @@ async def run_attach(context: Context, arguments: Arguments) -> None:
     try:
         async with raising_on_signal():  # so that the terminal is restored
             if surroundings.container:
-                from swarmtui.commands.machine.container_commands import attach_container
-
                 detach_keys = keys if accepts_input else None
                 code = await attach_container(surroundings, is_terminal=spec.tty, detach_keys=detach_keys)
             else:

@@ -2,11 +2,10 @@
 
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
 from swarmtui.commands.options.project import FILE_OPTIONS
+lazy from swarmtui.commands.loading.project_config import show_config
 
 
 async def run_config(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.loading.project_config import show_config
-
     await show_config(context, arguments)
 
 

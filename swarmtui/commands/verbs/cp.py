@@ -22,6 +22,7 @@ from swarmtui.commands.query.views import fetch_view
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.task_calls import TaskSurroundings
+lazy from swarmtui.commands.machine.stopped_containers import stopped_container
 
 GRACE_S = 1.0  # from SIGTERM to SIGKILL, if the copy is cancelled
 STREAM = "-"  # as in `docker cp`, a tar archive on standard input or output
@@ -105,8 +106,6 @@ async def _task_surroundings(context: Context, directory: Path, task: Task) -> A
         _, _, surroundings = await locate_task(context, task.id, attach=False)
         yield surroundings
     elif task.spec.is_container:
-        from swarmtui.commands.machine.stopped_containers import stopped_container  # loads an HTTP client
-
         async with stopped_container(directory, context.machine.manifest(directory).id, task) as surroundings:
             yield surroundings
     elif "{{" in task.spec.container_spec.dir:

@@ -8,6 +8,8 @@ from swarmtui.commands.framework.command import Arguments, Command, Context, Par
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.identifiers import new_id
+lazy from swarmtui.commands.docker_api.listener import serve_api
+lazy from swarmtui.commands.docker_api.swarm import NO_JOIN_TOKENS
 
 STOP_GRACE_S = 2.0
 NAME_LENGTH = 12  # characters of the random ID in the socket's name; a socket path holds only about 100 bytes
@@ -20,8 +22,6 @@ async def run_docker(context: Context, arguments: Arguments) -> None:
         raise WrongUsage("expected either a docker command or --serve, for example: swarmtui docker node ls")
     if words[:2] == ("swarm", "join-token") and "--help" not in words:
         # The docker command would succeed, and print a command that cannot run.
-        from swarmtui.commands.docker_api.swarm import NO_JOIN_TOKENS
-
         raise CommandFailed(NO_JOIN_TOKENS)
     if words[:2] == ("system", "prune") and "--help" not in words:
         # The docker command would delete the containers, and then fail at the networks.
@@ -34,8 +34,6 @@ async def run_docker(context: Context, arguments: Arguments) -> None:
 
 
 async def _run_docker_cli(context: Context, words: tuple[str, ...]) -> None:
-    from swarmtui.commands.docker_api.listener import serve_api
-
     environment = {key: value for key, value in context.place.environment.items() if key not in CONNECTION_VARIABLES}
     async with serve_api(context, new_id()[:NAME_LENGTH]) as address:
         # Pass --host rather than DOCKER_HOST, so that docker rejects a --host or --context among the user's arguments.
@@ -45,8 +43,6 @@ async def _run_docker_cli(context: Context, words: tuple[str, ...]) -> None:
 
 
 async def _serve(context: Context) -> None:
-    from swarmtui.commands.docker_api.listener import serve_api
-
     # Stay immune to SIGHUP under nohup.
     hangup = () if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN else (signal.SIGHUP,)
     with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM, *hangup) as signals:

@@ -7,6 +7,7 @@ from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.event_lines import EVENT_FILTER, event_filter, event_line
 from swarmtui.commands.query.time_span import SINCE, UNTIL, requested_span
 from swarmtui.objects.events import EVENT_KINDS
+lazy from swarmtui.commands.docker_swarm import events
 
 
 async def run_events(context: Context, arguments: Arguments) -> None:
@@ -21,8 +22,6 @@ async def run_events(context: Context, arguments: Arguments) -> None:
 
 
 async def run_docker_events(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import events
-
     await events.show(context, arguments)
 
 

@@ -17,6 +17,11 @@ from swarmtui.commands.verbs.run import VARIABLES, env_overrides, refuse_variabl
 from swarmtui.datadir.markers.moved_ports import read_port_table
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.util.exception_groups import open_unwrapping_nursery
+lazy from swarmtui.commands.docker_swarm.containers import locate_container
+lazy from swarmtui.commands.interactive.attach import TaskUnreachable
+lazy from swarmtui.commands.interactive.exec_guard import guard_command
+lazy from swarmtui.docker_swarm.errors import ChangeUnconfirmed
+lazy from swarmtui.docker_swarm.transport import docker_invocation
 
 if TYPE_CHECKING:
     from swarmtui.wire.task_calls import TaskSurroundings
@@ -91,9 +96,6 @@ async def _exec_in_container(
 
     if LOCK_VARIABLE not in context.place.environment or arguments.get_flag("detach"):
         return await run({})  # As with Compose, the command outlives an interrupted `exec`.
-    from swarmtui.commands.interactive.attach import TaskUnreachable
-    from swarmtui.commands.interactive.exec_guard import guard_command  # loads an HTTP client
-
     try:
         async with guard_command(surroundings.engine, surroundings.container, arguments.get_text("user")) as guard:
             if not guard.variables:
@@ -107,10 +109,6 @@ async def _exec_in_container(
 
 
 async def run_docker_exec(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm.containers import locate_container
-    from swarmtui.docker_swarm.errors import ChangeUnconfirmed
-    from swarmtui.docker_swarm.transport import docker_invocation
-
     _required_command(arguments)
     context_name, container = await locate_container(context, replica_name(arguments.value(TARGET), arguments))
 

@@ -16,6 +16,7 @@ from swarmtui.commands.machine.docker_command import docker_output
 from swarmtui.commands.options.compose import SERVICES, parse_pull_policy
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions
+lazy from swarmtui.commands.images.unused_pins import replace_unused_pins
 
 COLUMNS = (Column("SERVICE", "Service"), Column("IMAGE", "Image"), Column("IMAGE ID", "ID"), Column("SIZE", "Size"))
 QUIET = flag("-q --quiet", "Hide the progress")
@@ -67,8 +68,6 @@ async def run_build(context: Context, arguments: Arguments) -> None:
             context, project.file, directory, rebuild=True, message_type=Note, flags=flags, kept_locks=locks
         )
         if built_images(built) and not project.is_copy and context.machine.is_running(project.directory):
-            from swarmtui.commands.images.unused_pins import replace_unused_pins  # loads the client
-
             await replace_unused_pins(context, project.directory, built.services.values())
     if arguments.get_flag("push"):
         await run_push(context, arguments)

@@ -10,6 +10,7 @@ from swarmtui.commands.framework.output import Column, Document, Listing, Note, 
 from swarmtui.commands.options.share import SHARE_OPTIONS
 from swarmtui.lessons.progress import finished_lessons, first_unfinished
 from swarmtui.lessons.syllabus import PART_OF_LESSON
+lazy from swarmtui.commands.teaching.catalogue import find_lesson, lesson_text, packaged_lessons
 
 if TYPE_CHECKING:
     from swarmtui.lessons.lesson import Lesson, LessonStep
@@ -25,8 +26,6 @@ SCRIPT_WIDTH = 78
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.teaching.catalogue import find_lesson, packaged_lessons  # loads the cluster file parser
-
     lessons = [find_lesson(name, context.place.working_directory) for name in packaged_lessons()]
     finished = finished_lessons()
     rows = [
@@ -52,8 +51,6 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 
 async def run_show(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.teaching.catalogue import find_lesson, lesson_text
-
     if arguments.get_flag("toml"):
         _, _, toml = lesson_text(arguments.value(LESSON), context.place.working_directory)
         text = toml.rstrip()

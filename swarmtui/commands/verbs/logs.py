@@ -2,6 +2,7 @@
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
+lazy from swarmtui.commands.docker_swarm import logs
 
 
 async def run_logs(context: Context, arguments: Arguments) -> None:
@@ -9,8 +10,6 @@ async def run_logs(context: Context, arguments: Arguments) -> None:
 
 
 async def run_docker_logs(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import logs
-
     await logs.show(context, arguments)
 
 

@@ -32,6 +32,7 @@ from swarmtui.objects.notations import check_name
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.commands.docker_swarm import nodes
 
 NODES = positional("nodes", repeated=True, completes=Completes.NODE, metavar="NODE")
 DETACH = flag("-d --detach", "Return immediately; the change continues in the background")
@@ -150,14 +151,10 @@ def parse_node_name(text: str) -> str:
 
 
 async def run_docker_promote(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import nodes
-
     await nodes.promote(context, arguments)
 
 
 async def run_docker_demote(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import nodes
-
     await nodes.demote(context, arguments)
 
 

@@ -55,6 +55,7 @@ from swarmtui.commands.waiting import empty_nodes
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import NodeSpec, with_availability
 from swarmtui.objects.states import Availability, NodeRole, UpdateOrder
+lazy from swarmtui.commands.docker_swarm import inspection, nodes
 
 SELF = "self"
 NODE = positional("node", completes=Completes.NODE)
@@ -212,26 +213,18 @@ async def _set_availability(context: Context, arguments: Arguments, availability
 
 
 async def run_docker_inspect(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import inspection
-
     await inspection.inspect_nodes(context, arguments)
 
 
 async def run_docker_update(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import nodes
-
     await nodes.update(context, arguments)
 
 
 async def run_docker_drain(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import nodes
-
     await nodes.drain(context, arguments)
 
 
 async def run_docker_activate(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import nodes
-
     await nodes.activate(context, arguments)
 
 

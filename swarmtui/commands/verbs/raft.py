@@ -29,6 +29,7 @@ from swarmtui.wire.node_calls import (
     TakeSnapshot,
     TransferLeadership,
 )
+lazy from swarmtui.commands.resources.supplied_values import find_supplied_values
 
 if TYPE_CHECKING:
     from swarmtui.commands.framework.effects import TargetView
@@ -234,8 +235,6 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
 
 def _fail_for_handmade_secrets(context: Context, arguments: Arguments, tables: TableSnapshot) -> None:
     """Raise CommandFailed if a secret would be lost in a restore, because no file supplies it again."""
-    from swarmtui.commands.resources.supplied_values import find_supplied_values  # slow to import
-
     supplied = find_supplied_values(context, tables.services)
     if names := sorted({value.name for value in tables.values if (value.TABLE, value.name.lower()) not in supplied}):
         words = ["--stale"] if arguments.get_flag("stale") else []

@@ -15,6 +15,8 @@ from swarmtui.commands.services.removal import remove_in_order
 from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Service
+lazy from swarmtui.commands.down.rules import read_rules
+lazy from swarmtui.commands.down.second_file import refuse_services_of_other_files, without_other_files
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:
@@ -41,8 +43,6 @@ def choose_services(
     elif not arguments.repeated(SERVICES):
         services = _without_unused_services(context, directory, cluster, services)
     elif read_identity(context, directory, cluster).names_second_file:
-        from swarmtui.commands.down.second_file import refuse_services_of_other_files  # loads the project's parsers
-
         names = [service.name for service in services]
         refuse_services_of_other_files(context, select_files_of(context, directory), cluster, names)
     if services:
@@ -59,9 +59,6 @@ def _without_unused_services(
     """
     if not any(map(is_from_project, services)):
         return list(services)
-    from swarmtui.commands.down.rules import read_rules  # loads the project's parsers
-    from swarmtui.commands.down.second_file import without_other_files
-
     selection = select_files_of(context, directory)
     rules, problem = read_rules(context, selection, cluster)
     reason = "which these files and profiles do not use"

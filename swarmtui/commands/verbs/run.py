@@ -41,6 +41,23 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.project.compose.secrets import secret_variables
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.commands.apply.file_specs import merge_with_file
+lazy from swarmtui.commands.docker_swarm.run.command import run
+lazy from swarmtui.commands.images.provide import provide_images
+lazy from swarmtui.commands.interactive.one_off import Project
+lazy from swarmtui.commands.interactive.one_off_container import RunOverrides
+lazy from swarmtui.commands.loading.cluster_files import refuse_missing_env_files
+lazy from swarmtui.commands.loading.file_choice import refuse_other_files_for_run
+lazy from swarmtui.commands.loading.project import load_project
+lazy from swarmtui.commands.loading.shell import note_overridden_variables
+lazy from swarmtui.commands.machine.container_commands import run_container
+lazy from swarmtui.commands.ports.moved.warnings import describe_old_ports_of_run
+lazy from swarmtui.commands.run.earlier_jobs import keeping_input_and_output, run_earlier_jobs
+lazy from swarmtui.commands.run.prepare import prepared_for_run
+lazy from swarmtui.commands.run.refusals import as_one_off, check_before_dependencies, check_settings
+lazy from swarmtui.commands.run.wrong_server import ports_to_watch, warning_of_wrong_servers
+lazy from swarmtui.project.compose.service import written_entrypoint
+lazy from swarmtui.project.selection import select_services, without_manual_jobs
 
 if TYPE_CHECKING:
     from swarmtui.commands.loading.loaded_project import LoadedProject
@@ -54,10 +71,6 @@ VARIABLES = option(
 
 
 async def run_run(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.loading.file_choice import refuse_other_files_for_run
-    from swarmtui.commands.run.earlier_jobs import keeping_input_and_output, run_earlier_jobs  # slow to import
-    from swarmtui.commands.run.refusals import as_one_off, check_before_dependencies
-
     name = arguments.get_text("service")
     refuse_variable_as_name(name)
     options = attrs.evolve(
@@ -90,8 +103,6 @@ async def run_run(context: Context, arguments: Arguments) -> None:
 
 
 async def run_docker_run(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm.run.command import run
-
     refuse_variable_as_name(arguments.get_text("service"))
     await run(context, arguments, env_overrides(arguments, context))
 
@@ -106,10 +117,6 @@ async def _prepare(
     context: Context, options: UpOptions, name: str, project: LoadedProject, dependencies: AsyncExitStack
 ) -> LoadedProject:
     """Provide what the service needs until `dependencies` is closed, and return the project to run it with."""
-    from swarmtui.commands.loading.cluster_files import refuse_missing_env_files
-    from swarmtui.commands.run.prepare import prepared_for_run  # slow to import
-    from swarmtui.project.selection import select_services, without_manual_jobs
-
     if project.file is not None and name in project.file.job_errors:
         raise CommandFailed(project.file.job_errors[name])
     if project.existing_cluster is not None and project.existing_cluster.is_temporary:
@@ -140,15 +147,10 @@ async def _run_one_off(
     context: Context, arguments: Arguments, options: UpOptions, project: LoadedProject, *, fails_on_signal: bool = False
 ) -> int:
     """Run the command, and return its exit code. With `fails_on_signal`, that is not 0 if it was interrupted."""
-    from swarmtui.commands.interactive.one_off import Project
-    from swarmtui.commands.run.refusals import as_one_off, check_settings
-
     name = arguments.get_text("service")
     command = arguments.get_texts("command")
     file_specs = dict(project.file.services) if project.file is not None else {}
     if project.file is not None and name in file_specs and file_specs[name].task_template.is_container:
-        from swarmtui.commands.images.provide import provide_images
-
         # `run` runs no steps, so it needs none of their images.
         container = attrs.evolve(file_specs[name].task_template.container_spec, pre_start=())
         single_service_file = attrs.evolve(project.file, services={name: with_container(file_specs[name], container)})
@@ -172,23 +174,15 @@ async def _run_one_off(
     one_off_project = Project(project.base, file, manifest, published_addresses(specs.values()), files, withheld)
     overrides = env_overrides(arguments, context)
     if project.ports is not None:
-        from swarmtui.commands.ports.moved.warnings import describe_old_ports_of_run  # most projects move no ports
-
         overrides = project.ports.table.with_new_variables(service.task_template, overrides)
         for text in await describe_old_ports_of_run(context, project, service, command, overrides):
             context.out.show(Note(text))
     await check_settings(context, options, project, as_one_off(service, command, overrides))
     if service.task_template.is_container:
-        from swarmtui.commands.interactive.one_off_container import RunOverrides
-        from swarmtui.commands.machine.container_commands import run_container
-
         is_own_command = not command and arguments.get(ENTRYPOINT) is None
         publishes = is_own_command or arguments.get_flag("service_ports")
         request = RunOverrides(command, overrides, wants_terminal(arguments), publishes)
         return await run_container(context, service, request, one_off_project, fails_on_signal=fails_on_signal)
-    from swarmtui.commands.loading.shell import note_overridden_variables
-    from swarmtui.commands.run.wrong_server import ports_to_watch, warning_of_wrong_servers
-
     watched_ports = {} if arguments.get_flag("no_deps") else ports_to_watch(project, deployed)
     refresh_piped_env(project.directory, service)
     entrypoint_override = arguments.get(ENTRYPOINT)
@@ -216,8 +210,6 @@ def _entrypoint_of_process(service: ServiceSpec, project: LoadedProject) -> tupl
     A process's spec has only the whole command line, so the entrypoint is read from the file. If the command line no
     longer begins with it, a manual change has replaced it, and the result is empty.
     """
-    from swarmtui.project.compose.service import written_entrypoint
-
     words = written_entrypoint(project.file.tables, service.name) if project.file is not None else ()
     return words if service.task_template.container_spec.args[: len(words)] == words else ()
 
@@ -241,8 +233,6 @@ def refuse_variable_as_name(name: str) -> None:
 
 def _load_with_service(context: Context, options: UpOptions, name: str) -> LoadedProject:
     """Load the project as `up` would, enabling the named service even if its profile is off."""
-    from swarmtui.commands.loading.project import load_project
-
     project = load_project(context, options)
     if project.file is not None and name in project.file.inactive_services:
         return load_project(context, attrs.evolve(options, names=(name,), no_deps=False))
@@ -267,8 +257,6 @@ def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dic
     file_spec = file_specs.get(name)
     service = deployed.get(name)
     if file_spec is not None and service is not None:
-        from swarmtui.commands.apply.file_specs import merge_with_file
-
         merged, _ = merge_with_file(service, file_spec)
         # After a rollback, the image's name still refers to the rejected build. So use the ID of the deployed one.
         image = built_image(merged)

@@ -40,6 +40,9 @@ from swarmtui.objects.secret_references import (
     newest_by_name,
 )
 from swarmtui.project.compose.secrets import ValueSource
+lazy from swarmtui.client.secrets import is_value_lost
+lazy from swarmtui.commands.docker_swarm import values
+lazy from swarmtui.commands.resources.supplied_values import find_supplied_values, refuse_other_value
 
 FILE = positional("file", "File containing the value; - reads standard input", completes=Completes.FILE)
 FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "values are stored exactly as given")
@@ -73,8 +76,6 @@ async def run_create(kind: str, context: Context, arguments: Arguments) -> None:
 
 
 async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.resources.supplied_values import find_supplied_values, refuse_other_value  # slow to import
-
     with _read_value(kind, context, arguments) as value:
         stored = await value_store(context, kind).inspect(arguments.get_text("name"))
         supplied = find_supplied_values(context, await context.cluster.services.list())
@@ -101,8 +102,6 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
 
 
 def _is_lost(context: Context, secret: Secret) -> bool:
-    from swarmtui.client.secrets import is_value_lost  # slow to import
-
     try:
         return is_value_lost(context.cluster.secrets, secret)
     except Refused:  # this client may not read the keys
@@ -110,8 +109,6 @@ def _is_lost(context: Context, secret: Secret) -> bool:
 
 
 async def run_docker_ls(kind: str, context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import values  # only --docker needs it
-
     await values.list_values(kind, context, arguments)
 
 

@@ -61,6 +61,7 @@ from swarmtui.objects.updates import apply_force, with_newer_image, with_spec
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.service import ServiceInputs
+lazy from swarmtui.commands.docker_swarm import inspection, logs, removal, services
 
 DETACH = flag("-d --detach", "Return immediately instead of waiting for the service to converge")
 CONTINUES_IN_BACKGROUND = "the operation continues in the background; check with: swarmtui service ls"
@@ -204,38 +205,26 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
 
 async def run_docker_inspect(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import inspection
-
     await inspection.inspect_services(context, arguments)
 
 
 async def run_docker_logs(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import logs
-
     await logs.show_service(context, arguments)
 
 
 async def run_docker_update(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import services
-
     await services.update(context, arguments)
 
 
 async def run_docker_rollback(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import services
-
     await services.rollback(context, arguments)
 
 
 async def run_docker_scale(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import services
-
     await services.scale(context, arguments)
 
 
 async def run_docker_rm(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import removal
-
     await removal.remove_services(context, arguments)
 
 

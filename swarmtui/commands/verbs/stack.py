@@ -29,6 +29,10 @@ from swarmtui.commands.verbs.service_listings import show_services
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import check_stack_name, stack_of
 from swarmtui.util.natural_order import natural_sort_key
+lazy from swarmtui.commands.docker_swarm import removal
+lazy from swarmtui.commands.docker_swarm.deploy import command
+lazy from swarmtui.commands.stack.deploy import deploy
+lazy from swarmtui.commands.stack.export import show_docker_stack_file
 
 COLUMNS = (Column("NAME", "Name"), Column("SERVICES", "Services"))
 STACK = positional("stack", reader=check_stack_name, completes=Completes.STACK)
@@ -84,8 +88,6 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
 
 
 async def run_deploy(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.stack.deploy import deploy
-
     if arguments.get_text("resolve_image"):
         raise WrongUsage(
             "--resolve-image needs --docker: here an image is pulled when it is missing, and no digest is pinned"
@@ -100,8 +102,6 @@ async def run_deploy(context: Context, arguments: Arguments) -> None:
 
 
 async def run_config(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.stack.export import show_docker_stack_file
-
     show_docker_stack_file(context, arguments)
 
 
@@ -120,14 +120,10 @@ def removal_effect(view: TargetView, arguments: Arguments) -> PredictedEffect:
 
 
 async def run_docker_deploy(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm.deploy import command
-
     await command.deploy(context, arguments)
 
 
 async def run_docker_rm(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import removal
-
     await removal.remove_stacks(context, arguments)
 
 

@@ -12,6 +12,8 @@ from swarmtui.commands.query.listing_options import NO_TRUNC
 from swarmtui.commands.query.stats_rows import COLUMNS, SAMPLE_INTERVAL_S, running_tasks, task_fields, usage_figures
 from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.objects.records import Task
+lazy from swarmtui.commands.docker_swarm import stats
+lazy from swarmtui.commands.machine.container_commands import container_usage
 
 if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
@@ -48,8 +50,6 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
 
 
 async def run_docker_stats(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.docker_swarm import stats
-
     await stats.show(context, arguments)
 
 
@@ -62,8 +62,6 @@ async def usage_of_tasks(
         usage_by_pid = await machine.measure_usage(list(ids_by_pid))
         usage = {ids_by_pid[pid]: process_usage for pid, process_usage in usage_by_pid.items()}
     if containers := [task for task in tasks if task.spec.is_container]:
-        from swarmtui.commands.machine.container_commands import container_usage
-
         paused = await paused_nodes(cluster)
         usage |= await container_usage(cluster, [task for task in containers if task.node_id not in paused], nodes)
     return usage

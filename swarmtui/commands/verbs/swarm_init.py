@@ -32,6 +32,9 @@ from swarmtui.host.provision.survey import DirectoryCondition, ManagerSurvey
 from swarmtui.objects.membership import majority, node_of
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, LogLines, LogRange, NodeReport
+lazy from swarmtui.commands.recovery.damaged_manager import recover_damaged_manager
+lazy from swarmtui.datadir.members import commands_to_rejoin
+lazy from swarmtui.host.provision.create import commands_to_replace_manager
 
 if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
@@ -182,8 +185,6 @@ async def _salvage_if_damaged(context: Context, arguments: Arguments, directory:
         return False
     if arguments.get_text("node") not in ("", survey.name):
         raise CommandFailed(f"no such manager: {arguments.get_text('node')}; the only one is {survey.name}")
-    from swarmtui.commands.recovery.damaged_manager import recover_damaged_manager  # loads an HTTP client
-
     confirm = partial(_confirm, context, arguments, f"Recover {manifest.name} from what is readable?")
     epoch = await recover_damaged_manager(context, directory, survey, confirm)
     _report_recovery(context, directory, RecoveryPlan(survey, ()), epoch, "start it with: swarmtui up")
@@ -302,9 +303,6 @@ def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoc
 
 def _commands_to_bring_back(node: NodeEntry, condition: DirectoryCondition) -> str:
     """Return the commands that bring an excluded manager back, as the host, `status` and the console advise them."""
-    from swarmtui.datadir.members import commands_to_rejoin
-    from swarmtui.host.provision.create import commands_to_replace_manager
-
     if condition is DirectoryCondition.LOST:
         return commands_to_replace_manager(node)
     return commands_to_rejoin(node.name)

@@ -20,6 +20,7 @@ from swarmtui.commands.options.scale import parse_scale
 from swarmtui.commands.options.up import WAIT_TIMEOUT_S, UpOptions
 from swarmtui.objects.notations import parse_count
 from swarmtui.project.timing_profiles import PROFILES
+lazy from swarmtui.commands.up.bring_up import bring_up
 
 
 def _parse_timing(text: str) -> str:
@@ -29,8 +30,6 @@ def _parse_timing(text: str) -> str:
 
 
 async def run_up(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.up.bring_up import bring_up  # slow to import
-
     typed = TypedCommand("up", arguments.words, arguments.global_words)
     context.follow_up = await bring_up(context, attrs.evolve(UpOptions.from_arguments(arguments), typed=typed))
 

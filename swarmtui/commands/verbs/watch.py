@@ -3,11 +3,10 @@
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions
+lazy from swarmtui.commands.watch.actions import watch_project
 
 
 async def run_watch(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.watch.actions import watch_project  # slow to import
-
     await watch_project(context, UpOptions.from_arguments(arguments))
 
 

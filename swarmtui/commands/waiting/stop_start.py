@@ -31,14 +31,13 @@ from swarmtui.objects.states import TaskState
 from swarmtui.objects.stopping import time_to_stop_s
 from swarmtui.objects.updates import apply_start, current_update, without_hold
 from swarmtui.wire.host_calls import Power
+lazy from swarmtui.client import power
 
 STOP_MARGIN_S = 5.0  # added to the tasks' stop grace period
 REPORT_TIMEOUT_S = 5.0
 
 
 async def stop_service(context: Context, service: Service) -> None:
-    from swarmtui.client import power  # slow to import, and `ps` does not need it
-
     await power.stop_service(context.cluster, service)
     await wait_until_stopped(context, service, hint_command=f"swarmtui service ps {service.name}")
 
@@ -86,8 +85,6 @@ async def stops_in_time(context: Context, service_id: str, spec: TaskSpec) -> bo
 
 async def wait_until_replaced(context: Context, task: Task) -> list[AwaitedService]:
     """Wait until a stopping task has a running replacement. Start one if the restart policy does not."""
-    from swarmtui.client import power
-
     with trio.move_on_after(time_to_stop_s(task.spec.container_spec) + STOP_MARGIN_S) as waiting:
         async for _ in Poller():
             tables = await fetch(context, "service", "task", service_id=task.service_id)

@@ -17,6 +17,7 @@ from swarmtui.health.working import Evidence, Finding
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.lifecycle import has_ended
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.commands.loading.project import read_cluster_project
 
 _UNSEEN = {Evidence.NONE: "no health check", Evidence.OUTPUT: "only an output check"}
 _KINDS_OF_RUNNING_TASKS = (TroubleKind.UNHEALTHY, TroubleKind.NOT_ANSWERING)
@@ -111,8 +112,6 @@ def _with_mounted_secrets(context: Context, services: Collection[Service]) -> se
             names.add(service.name)
     if not names:
         return names
-    from swarmtui.commands.loading.project import read_cluster_project  # slow to import
-
     cluster = context.cluster
     try:
         selection = select_files_of(context, cluster.directory)

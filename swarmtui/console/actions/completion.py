@@ -10,6 +10,7 @@ from swarmtui.console.keys.commands import SHORT_FORMS, expand_short_form
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.interpreter.completion import completions
 from swarmtui.interpreter.completion_names import ROLES, Completion
+lazy from swarmtui.parsing.command_text import split_at_separators
 
 COMMON_COMMANDS = ("status", "kill", "partition", "heal", "drain", "service scale", "logs", "kv put")
 CONSOLE_COMMANDS = {
@@ -32,8 +33,6 @@ def command_summaries(commands: Iterable[str], *, is_read_only: bool) -> dict[st
 
 def last_command(line: str) -> str:
     """Return the text of the command that is being typed, which may follow others."""
-    from swarmtui.parsing.command_text import split_at_separators  # keeps start-up fast
-
     _, text = split_at_separators(line)[-1]
     return text
 

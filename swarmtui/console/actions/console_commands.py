@@ -10,6 +10,7 @@ from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.layouts import EVENTS, SERVICES, TASKS
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.theme_switcher import ThemeSwitcher
+lazy from swarmtui.console.actions.risk import resolve_log_targets
 
 QUIT_COMMANDS = ("q", "quit", "exit", "leave")
 # As in k9s, the name of a kind of object opens its pane.
@@ -59,8 +60,6 @@ def run_console_command(app: ConsoleActions, context: KeyContext, words: Sequenc
 
 
 def _show_named_output(app: ConsoleActions, context: KeyContext, words: list[str]) -> None:
-    from swarmtui.console.actions.risk import resolve_log_targets  # keeps start-up fast
-
     try:
         targets = resolve_log_targets(words, context.state.model, context.state.live_snapshot()) or [EVERYTHING]
         app.show_output(*targets)

@@ -22,6 +22,11 @@ from swarmtui.console.modals.text import TextPage
 from swarmtui.interpreter.answer import Answer
 from swarmtui.objects.faults.fault_kinds import FAULT_KINDS
 from swarmtui.util.durations import clock_text
+lazy from swarmtui.console.actions.risk import own_command, predict
+lazy from swarmtui.console.actions.up_arguments import with_up_arguments
+lazy from swarmtui.console.actions.used_key import key_used_by, writes_of
+lazy from swarmtui.console.modals.why import FRAME
+lazy from swarmtui.interpreter.captured_run import refuse_other_cluster
 
 ON_TERMINAL = ("exec", "run", "attach")
 # These commands take seconds, so their output never opens a page: it would appear late and steal the focus.
@@ -98,8 +103,6 @@ class CommandDispatcher:
 
     def note_typed(self, words: Sequence[str]) -> None:
         """Note whether the viewers have seen this command. It may run only after the screen is shown again."""
-        from swarmtui.console.actions.used_key import writes_of  # keeps start-up fast
-
         command = self._parse_typed(words).words
         if self._app.is_hidden_from_viewers:
             self._state.private_commands.add(command, writes_of(command))
@@ -152,14 +155,10 @@ class CommandDispatcher:
     def _with_up_arguments(self, invocation: Invocation) -> Invocation:
         if not self.up_arguments or invocation.words[0] not in ("up", "run"):
             return invocation
-        from swarmtui.console.actions.up_arguments import with_up_arguments  # keeps start-up fast
-
         return attrs.evolve(invocation, words=with_up_arguments(invocation.words, self.up_arguments))
 
     async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> CommandResult | None:
         """Return the command's result, or None if the user declines it or the console is read-only."""
-        from swarmtui.interpreter.captured_run import refuse_other_cluster  # keeps start-up fast
-
         if invocation.words[0] == "up" and "--watch" in invocation.words:
             answer = Answer(2, error="up --watch keeps running: run it in another terminal")
             return CommandResult(invocation, answer, self._state.now())
@@ -197,15 +196,11 @@ class CommandDispatcher:
 
     async def catch_up_for(self, invocation: Invocation) -> None:
         """Learn what the earlier commands have just done, if that can decide whether this one needs confirmation."""
-        from swarmtui.console.actions.risk import predict  # keeps start-up fast
-
         prediction = predict(invocation, self._state.model, self._state.live_snapshot())
         if self._asks_first and prediction is not None and prediction.may_ask:
             await self._state.backend.catch_up()
 
     def _would_wait_for_leader(self, invocation: Invocation) -> bool:
-        from swarmtui.console.actions.risk import predict  # keeps start-up fast
-
         if invocation.words[:2] == RECOVERY:
             return False
         snapshot = self._state.live_snapshot()
@@ -216,15 +211,11 @@ class CommandDispatcher:
 
     async def _follow_used_key(self, invocation: Invocation) -> None:
         """Show the values of the command's key on the cards, unless the presenter is hiding it from the viewers."""
-        from swarmtui.console.actions.used_key import key_used_by  # keeps start-up fast
-
         if not invocation.is_private and (key := key_used_by(invocation.words)):
             await self._state.backend.follow_key(key)
 
     async def _run_as_own_change(self, invocation: Invocation, typed: bool) -> Answer:
         """Run the command, and look out for its entry or fault, which can then be replayed."""
-        from swarmtui.console.actions.risk import own_command  # keeps start-up fast
-
         state = self._state
         is_replayable = state.model.capabilities.shows_raft and not invocation.is_private
         command = own_command(invocation, state.model, state.now()) if is_replayable else None
@@ -265,8 +256,6 @@ class CommandDispatcher:
         If the risk has changed by the time the user answers, ask again. If the view is held (frozen), return to the
         live view, so that the user sees the command's effect.
         """
-        from swarmtui.console.actions.risk import predict  # keeps start-up fast
-
         prediction = predict(invocation, self._state.model, self._state.live_snapshot())
         if prediction is None or not prediction.changes_cluster:
             return True
@@ -290,8 +279,6 @@ class CommandDispatcher:
 
     def _question(self, invocation: Invocation, typed: bool, *, is_open: bool = False) -> Question | None:
         """Return the confirmation that the command needs in the cluster's present state, or None."""
-        from swarmtui.console.actions.risk import predict  # keeps start-up fast
-
         snapshot = self._state.live_snapshot()
         held = self._state.held_view
         prediction = predict(invocation, self._state.model, snapshot)
@@ -348,8 +335,6 @@ class CommandDispatcher:
 
     def wrap(self, lines: Sequence[str]) -> list[str]:
         """Wrap the lines to the width of a page."""
-        from swarmtui.console.modals.why import FRAME  # keeps start-up fast
-
         width = max(1, self._app.size.width - FRAME)
         return [
             row

@@ -12,6 +12,7 @@ from textual.screen import Screen
 from swarmtui.console.drawing.emoji_width import PLAIN_EMOJI
 from swarmtui.console.terminal.sixteen_colours import filters_for_terminal
 from swarmtui.console.terminal.textual_internals import BaseApp, rebind
+lazy from swarmtui.console.share.presenter import ShareBar
 
 if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
@@ -37,8 +38,6 @@ class ShareableApp(BaseApp):
     @on(Ready)
     async def _start_sharing(self) -> None:
         if self.share is not None:
-            from swarmtui.console.share.presenter import ShareBar  # imported late, as it loads trio and h11
-
             # Override any custom binding, because the share bar advertises this key.
             rebind(self, HIDE_KEY, "toggle_share")
             await self.screen_stack[0].mount(ShareBar(self.share))

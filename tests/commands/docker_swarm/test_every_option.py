@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from swarmtui.cli import follow_ups, run_command
+from swarmtui.cli import run_command
 from swarmtui.commands.docker_swarm import nodes
 from swarmtui.commands.framework.command import Arguments, Command, Parameter
 from swarmtui.commands.framework.output import Listing
@@ -229,7 +229,7 @@ def run(swarm, monkeypatch):
     monkeypatch.setattr(run_command, "_confirm", ask)
     monkeypatch.setattr(nodes, "ROLE_TIMEOUT_S", 0.1)
     monkeypatch.setattr(usage, "FIRST_INTERVAL_S", 0)
-    monkeypatch.setattr(follow_ups, "run_follow_up", open_screen)
+    monkeypatch.setattr(run_command, "run_follow_up", open_screen)
 
     def run_line(line: str) -> Outcome:
         for stream in (sys.stdin, sys.stdout, sys.stderr):

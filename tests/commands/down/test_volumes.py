@@ -46,7 +46,7 @@ def down(shell, tmp_path, monkeypatch):  # noqa: F811
         async def is_not_running(self, directory):
             return False
 
-        monkeypatch.setattr("swarmtui.commands.interactive.containers.connect_to_engine", connect)
+        monkeypatch.setattr("swarmtui.commands.down.volumes.connect_to_engine", connect)
         monkeypatch.setattr(IdleMachine, "wake_host", is_not_running)
         monkeypatch.delattr(IdleMachine, "remove")
         write(tmp_path / "shop/compose.yaml", f"services: {{db: {{{service}}}}}\nvolumes: {{data: }}")

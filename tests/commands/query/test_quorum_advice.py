@@ -39,7 +39,7 @@ async def test_a_permanently_lost_majority_suggests_a_new_cluster_or_a_restore(
             for name in (*off, *refused)
         ]
 
-    monkeypatch.setattr("swarmtui.host.provision.recovery.lost_managers", lost)
+    monkeypatch.setattr("swarmtui.commands.query.quorum_advice.lost_managers", lost)
     broken.host.powers = {"n2": (Power.KILLED, ""), "n3": (Power.REFUSED, "gone")}
     assert (await quorum_advice(broken)).endswith(
         "recover from a surviving manager: swarmtui swarm init --force-new-cluster"

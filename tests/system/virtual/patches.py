@@ -83,7 +83,8 @@ def _imported_names() -> dict[int, list[tuple[object, str]]]:
     names = defaultdict(list)
     for module_name, module in list(sys.modules.items()):
         if module_name.startswith("swarmtui."):
-            for name, value in vars(module).items():
+            for name in list(vars(module)):
+                value = getattr(module, name)  # resolves a lazy import, which could otherwise keep a patched function
                 if callable(value):
                     names[id(value)].append((module, name))
     return names

@@ -8,6 +8,8 @@ from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.datadir.markers.moved_ports import has_port_table, write_port_table
+lazy from swarmtui.commands.ports.moved.remembered import with_free_ports
+lazy from swarmtui.commands.ports.moved.reservations import open_reservations
 
 FREE_PORTS_VARIABLE = "SWARMTUI_FREE_PORTS"
 
@@ -35,9 +37,6 @@ async def choosing_ports(
     if not uses_free_ports(context, options, project):
         yield project
         return
-    from swarmtui.commands.ports.moved.remembered import with_free_ports
-    from swarmtui.commands.ports.moved.reservations import open_reservations
-
     with open_reservations() as reservations:
         await reservations.reserve_project(project.base, context.out)
         yield with_free_ports(context, project, reservations, starts_cluster=starts_cluster)

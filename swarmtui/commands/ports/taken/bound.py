@@ -21,6 +21,9 @@ from swarmtui.objects.port_waits import PORT_TAKEN_TIMEOUT_S
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.engine.labels import CLUSTER, SERVICE
+lazy from swarmtui.engine.virtual_machine import wait_for_release
+lazy from swarmtui.platforms.task_labels import read_mark
 
 if TYPE_CHECKING:
     from swarmtui.engine.api import Engine
@@ -66,8 +69,6 @@ async def _services_with_process(context: Context, project: LoadedProject) -> se
 
 async def _is_own(context: Context, project: LoadedProject, spec: ServiceSpec, holder: PortHolder) -> bool:
     """Whether the holder belongs to the project's cluster. One that has outlived a crash is stopped at the start."""
-    from swarmtui.platforms.task_labels import read_mark  # slow to import
-
     if holder.cluster is not None:
         return is_same_directory(holder.cluster, project.directory)
     former = project.former_cluster
@@ -80,8 +81,6 @@ async def _is_own(context: Context, project: LoadedProject, spec: ServiceSpec, h
 
 
 async def _runs_container(cluster_id: str, service: str, engine: Engine) -> bool:
-    from swarmtui.engine.labels import CLUSTER, SERVICE
-
     return bool(await engine.list_containers({CLUSTER: cluster_id, SERVICE: service}, status=("running", "paused")))
 
 
@@ -92,8 +91,6 @@ async def _stays_taken(context: Context, spec: ServiceSpec, port: int) -> bool:
         return not context.machine.is_port_taken(port)
 
     if spec.task_template.is_container:
-        from swarmtui.engine.virtual_machine import wait_for_release  # loads an HTTP client
-
         await ask_engine(context, partial(wait_for_release, is_free=is_free))
     with trio.move_on_after(PORT_TAKEN_TIMEOUT_S):
         while not is_free():  # noqa: ASYNC110  (no event tells of a closed port)

@@ -18,6 +18,7 @@ from swarmtui.objects.states import PublishMode, TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.git import place_in_repository
 from swarmtui.util.prose import join_names
+lazy from swarmtui.inspection.port_lookup import find_holding_task
 
 ANSWER_TIMEOUT_S = 2.0  # for the other cluster, which may be suspended
 
@@ -122,8 +123,6 @@ async def _running_tasks(context: Context, directory: Path) -> list[Task]:
 
 
 def _service_that_binds(port: int, tasks: Sequence[Task]) -> str:
-    from swarmtui.inspection.port_lookup import find_holding_task  # slow to import
-
     processes = {task.status.pid: task.service_name for task in tasks if not task.spec.is_container}
     return processes.get(find_holding_task(port, processes), "")
 
