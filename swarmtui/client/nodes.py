@@ -8,6 +8,7 @@ As in Docker, a demotion that would lose the quorum is refused before anything i
 before it acts, because a manager may have failed in the meantime.
 """
 
+import builtins
 from collections.abc import Callable, Mapping
 from typing import Protocol
 
@@ -75,7 +76,7 @@ class Nodes:
     def __init__(self, cluster: ClusterForNodes) -> None:
         self._cluster = cluster
 
-    async def list(self) -> list[Node]:
+    async def list(self) -> builtins.list[Node]:
         """Return all nodes, sorted by name."""
         records = (await self._cluster.records(Node.TABLE)).records
         return sorted((record for record in records if isinstance(record, Node)), key=lambda node: node.name)

@@ -1,5 +1,6 @@
 """`cluster.services`: creates, inspects, updates and removes services."""
 
+import builtins
 import os
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
@@ -79,7 +80,7 @@ class Services:
             spec = bind(spec)
         return (await create_service(self._state, spec)).id
 
-    async def list(self) -> list[Service]:
+    async def list(self) -> builtins.list[Service]:
         """Return all services, sorted by name."""
         records = (await self._state.records(Service.TABLE)).records
         return sorted((record for record in records if isinstance(record, Service)), key=lambda service: service.name)

@@ -1,5 +1,6 @@
 """`cluster.tasks`: lists and signals tasks, and reads their output."""
 
+import builtins
 from collections.abc import AsyncGenerator, Mapping, Sequence
 from contextlib import aclosing, suppress
 from typing import Any, Literal, Protocol
@@ -60,7 +61,7 @@ class Tasks:
     def __init__(self, state: ReplicatedState) -> None:
         self._state = state
 
-    async def list(self, *, service: str = "", node: str = "") -> list[Task]:
+    async def list(self, *, service: str = "", node: str = "") -> builtins.list[Task]:
         """Return current and past tasks, sorted by name and then newest first. Optionally filter by service or node."""
         tables = (Task.TABLE, Service.TABLE)
         records = (await self._state.records(*tables)).records

@@ -102,7 +102,7 @@ def find_by_path[T](table: Mapping[str, T], path: KeyPath) -> T | None:
     if path[:1] == ("jobs",):
         path = ("services", *path[1:])
     for pattern, entry in table.items():
-        if pattern.count(".") + 1 == len(path) and all(map(_matches, pattern.split("."), path)):
+        if pattern.count(".") + 1 == len(path) and all(map(_matches, pattern.split("."), path, strict=True)):
             return entry
     return None
 

@@ -109,7 +109,7 @@ def _mark_prefixed_integers(value: Any, quoted: Any) -> Any:
     if isinstance(value, dict):
         return {key: _mark_prefixed_integers(item, quoted[key]) for key, item in value.items()}
     if isinstance(value, list):
-        return list(map(_mark_prefixed_integers, value, quoted))
+        return list(map(_mark_prefixed_integers, value, quoted, strict=True))
     # An integer such as `0o7` has the same digits in decimal, so it needs no mark.
     if isinstance(value, int) and isinstance(quoted, str) and quoted[2:].lstrip("0") != str(value).lstrip("0"):
         return WrittenInteger(value)

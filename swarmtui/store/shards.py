@@ -146,7 +146,7 @@ class Shards:
     def extend(self, keys: Sequence[str], rows: Sequence[KeyValue]) -> None:
         """Add rows with new keys. This is fast if the keys are sorted and follow all existing ones."""
         # The last condition is true if any key does not sort before the next one.
-        if not keys or not self._order.sorts_last(keys[0]) or any(map(ge, keys, keys[1:])):
+        if not keys or not self._order.sorts_last(keys[0]) or any(map(ge, keys, keys[1:], strict=False)):
             for key, row in zip(keys, rows, strict=True):
                 self.put(key, row)
             return

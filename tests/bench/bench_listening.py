@@ -67,7 +67,7 @@ def measure_commands(stack: ExitStack, versions: list[Path]) -> None:
     plain = [start(stack, checkout, web_and_worker(has_debug_port=False)) for checkout in versions]
     debugged = [start(stack, checkout, web_and_worker(has_debug_port=True)) for checkout in versions]
     time.sleep(SETTLE_S)
-    print_medians([list(map(measure, plain, debugged)) for _ in range(ROUNDS)])
+    print_medians([list(map(measure, plain, debugged, strict=True)) for _ in range(ROUNDS)])
 
 
 def measure_containers(stack: ExitStack, versions: list[Path]) -> None:

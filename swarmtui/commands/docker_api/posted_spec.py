@@ -109,7 +109,7 @@ def _complete_container_spec(spec: ContainerSpec, task: Json) -> ContainerSpec:
     return attrs.evolve(
         spec,
         stop_signal=fields.get("StopSignal", ""),  # empty means the image's stop signal
-        mounts=tuple(map(_with_mount_options, spec.mounts, fields.get("Mounts", ()))),
+        mounts=tuple(map(_with_mount_options, spec.mounts, fields.get("Mounts", ()), strict=True)),
         engine_options={**spec.engine_options, **logging},
     )
 

@@ -195,7 +195,7 @@ class Arguments(Struct, frozen=True):
         value = self._read(name)
         return None if value == () else value
 
-    def if_declared[T](self, parameter: Parameter[T] | str) -> T | None:
+    def if_declared[T = Any](self, parameter: Parameter[T] | str) -> T | None:
         """Return the value, or None if it was omitted or is not declared, for code that several commands share."""
         name = parameter if isinstance(parameter, str) else parameter.name
         return self.by_name(name) if name in self.values else None

@@ -44,7 +44,8 @@ def stopped_clusters(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(IdleMachine, "is_running", lambda machine, directory: False)
     monkeypatch.setattr("swarmtui.commands.up.bring_up.prepare_cluster", use)
     monkeypatch.setattr("swarmtui.commands.verbs.run._run_one_off", lambda _, *others: use(*others))
-    monkeypatch.setattr("swarmtui.cli.run_command.accept_teardown", lambda *_: False)
+    for module in ("cli.run_command", "interpreter.stopped_cluster"):
+        monkeypatch.setattr(f"swarmtui.{module}.accept_teardown", lambda *_: False)
 
 
 def state_name(base: Path, way: str, name: str) -> tuple[str, dict[str, str]]:

@@ -27,7 +27,8 @@ def signature(name: str, function: Callable[..., Any]) -> str:
     numbers = {key: value for key, value in function.__globals__.items() if isinstance(value, int | float)}
     parameters = re.sub(r"=(\w*)", lambda default: f" = {numbers.get(default[1], default[1])}", parameters)
     prefix = "await " if inspect.iscoroutinefunction(function) else ""
-    return f"{prefix}{name}({parameters}) -> {ast.unparse(definition.returns)}"
+    result = ast.unparse(definition.returns).removeprefix("builtins.")
+    return f"{prefix}{name}({parameters}) -> {result}"
 
 
 async def page() -> str:

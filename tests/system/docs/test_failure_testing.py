@@ -48,8 +48,8 @@ def projects(page: Path) -> dict[str, dict[str, str]]:
 
 def examples() -> dict[str, dict[str, str]]:
     """Return the files of the projects that the guide prints, and of the one that it links to."""
-    sentinel = {path.name: path.read_text() for path in SENTINEL_PROJECT.iterdir() if path.is_file()}
-    return projects(GUIDE) | {SENTINEL: sentinel}
+    files = {path.name: path.read_text() for path in SENTINEL_PROJECT.iterdir() if path.is_file()}
+    return projects(GUIDE) | {SENTINEL: files}
 
 
 def test_every_example_of_the_guide_is_run() -> None:

@@ -125,14 +125,14 @@ def start_sentinels(real: RealCluster, *, announce: bool) -> dict[str, int]:
         file += {"r1": "", "r2": SYNCHRONIZED}.get(name, AFTER_REPLICA)
     real.up(file)
 
-    def is_connected(sentinel: str, peers: str, count: int) -> bool:
-        listed = output_of("redis-cli", "-p", published[sentinel], "sentinel", peers, "main")
+    def is_connected(name: str, peers: str, count: int) -> bool:
+        listed = output_of("redis-cli", "-p", published[name], "sentinel", peers, "main")
         flags = re.findall(r"^flags\n(.*)", listed, re.MULTILINE)
         return len(flags) == count and "disconnected" not in listed
 
-    for sentinel in ("s1", "s2", "s3"):
-        wait_for(lambda: is_connected(sentinel, "sentinels", 2), "the other Sentinels")  # noqa: B023
-        wait_for(lambda: is_connected(sentinel, "replicas", 1), "the replica")  # noqa: B023
+    for name in ("s1", "s2", "s3"):
+        wait_for(lambda: is_connected(name, "sentinels", 2), "the other Sentinels")  # noqa: B023
+        wait_for(lambda: is_connected(name, "replicas", 1), "the replica")  # noqa: B023
     return published
 
 
