@@ -12,6 +12,7 @@ from pathlib import Path
 import trio
 
 from swarmtui.storage.files import replace_file
+from swarmtui.util import file_status
 from swarmtui.util.threads import run_in_thread
 
 STATE_BYTES_MAX = 4096
@@ -32,7 +33,7 @@ class AssignmentFence:
         self._lock = trio.Lock()
         self.changed = trio.Event()
         """An event that is set when the term or index may need to be saved."""
-        if not path.exists():
+        if not file_status.exists(path):
             _store(path, self.term, self.index)
 
     def is_stale(self, term: int, index: int) -> bool:

@@ -29,6 +29,7 @@ from swarmtui.datadir.user_state import state_directory
 from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import Manifest
 from swarmtui.storage.files import replace_file
+from swarmtui.util import file_status
 
 REMAINDER_NAME = "kept.json"
 RECORDS_MAX = 10_000  # the most records that are read
@@ -108,7 +109,7 @@ def prune_records(now: float) -> None:
     for record in _deleted_clusters():
         with suppress(OSError):
             is_old = now - _record_path(record.manifest.id).stat().st_mtime > ORPHAN_AGE_MAX_S
-            if is_old and not record.engines and not record.directory.exists():
+            if is_old and not record.engines and not file_status.exists(record.directory):
                 forget_record(record.manifest.id)
 
 
@@ -165,7 +166,12 @@ def former_clusters(project: Path) -> list[ClusterRecord]:
 
 def abandoned_clusters() -> list[ClusterRecord]:
     """Return the clusters whose project directory has been deleted, or moved to another disk."""
-    return [record for record in _deleted_clusters() if directory_id(record.directory.parent) != record.project]
+    return [record for record in _deleted_clusters() if _is_project_gone(record)]
+
+
+def _is_project_gone(record: ClusterRecord) -> bool:
+    project = record.directory.parent
+    return directory_id(project) != record.project and not file_status.is_unreadable(project)
 
 
 def _deleted_clusters() -> list[ClusterRecord]:

@@ -22,6 +22,7 @@ from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.datadir.markers.home import COPIED_NAME, MOVED_NAME, deleted_at, exists_elsewhere, read_home
 from swarmtui.datadir.markers.volume_engines import volume_engines
 from swarmtui.objects.manifest import Manifest
+from swarmtui.util import file_status
 
 NEIGHBOURS_MAX = 2_000  # the most directories that are searched for a renamed original
 MOVE_S_MAX = 60.0  # from the start of a move between disks until the source is deleted
@@ -152,8 +153,10 @@ def _served_elsewhere(directory: Path, manifest: Manifest) -> Path | None:
 def _same_cluster_in(other: Path, manifest: Manifest) -> Manifest | None:
     """Return the manifest in `other` if it is the same cluster's. Raises PermissionError."""
     try:
-        other_manifest = read_manifest(other) if Layout(other).nodes.is_dir() else None
-    except UnreadableCluster:
+        other_manifest = read_manifest(other) if file_status.is_directory(Layout(other).nodes) else None
+    except UnreadableCluster as error:
+        if isinstance(error.__cause__, PermissionError):
+            raise error.__cause__ from None
         return None
     return other_manifest if other_manifest is not None and other_manifest.id == manifest.id else None
 

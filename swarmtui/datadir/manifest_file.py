@@ -14,6 +14,7 @@ import attrs
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.encoding.codec import MalformedObject, decode_json, plain
 from swarmtui.objects.manifest import MANIFEST_FORMAT, Manifest, NodeBirth
+from swarmtui.util import file_status
 
 
 class UnreadableCluster(Exception):
@@ -23,7 +24,7 @@ class UnreadableCluster(Exception):
 def has_manifest(directory: Path) -> bool:
     """Whether this `.swarmtui/` has a `cluster.json`, or nodes to rebuild it from. Raises PermissionError."""
     layout = Layout(directory)
-    return layout.manifest.is_file() or any(layout.nodes.glob("*/node.json"))
+    return file_status.is_file(layout.manifest) or any(layout.nodes.glob("*/node.json"))
 
 
 def read_manifest(directory: Path) -> Manifest:
@@ -35,7 +36,7 @@ def read_manifest(directory: Path) -> Manifest:
         advice = "move it away and create a cluster with swarmtui up"
         problem = f"{directory} is not a cluster directory: it has no {path.name}; {advice}"
     except OSError as error:
-        raise UnreadableCluster(f"{path} cannot be read: {error.strerror or error}") from None
+        raise UnreadableCluster(f"{path} cannot be read: {error.strerror or error}") from error
     except MalformedObject as error:
         problem = f"{path} cannot be read: {error}; restore it from a copy"
     rebuilt = _rebuild_from_nodes(directory)

@@ -28,6 +28,7 @@ from swarmtui.datadir.output_link import OWNER_NAME, find_output, is_claimed, re
 from swarmtui.datadir.user_state import state_directory
 from swarmtui.storage.files import replace_file
 from swarmtui.storage.journal import NEWER, OLDER
+from swarmtui.util import file_status
 
 ORPHANS_MAX = 20  # An orphan is an output directory whose cluster was deleted or moved.
 ORPHAN_BYTES_MAX = 256 * 1024 * 1024  # the total output kept for clusters that are gone
@@ -59,7 +60,7 @@ def prune_task_output(directory: Path) -> None:
         return
     with suppress(OSError):
         for task in output.glob("[!.]*/*/"):
-            if not (Layout(directory).node(task.parent.name).tasks / task.name).exists():
+            if not file_status.exists(Layout(directory).node(task.parent.name).tasks / task.name):
                 shutil.rmtree(task, ignore_errors=True)
 
 

@@ -9,6 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from swarmtui.datadir.files import is_writable_only_by_us
+from swarmtui.util import file_status
 
 OUTPUT_PATH_NAME = "output-path"  # in `.swarmtui/`
 OWNER_NAME = ".owner"  # in the output directory; the leading dot avoids a clash with a node's name
@@ -35,9 +36,13 @@ def read_owner(output: Path) -> Path | None:
 
 
 def is_claimed(output: Path) -> bool:
-    """Whether the cluster that owns this output directory still exists and still uses it."""
+    """Whether the cluster that owns this output directory still exists and still uses it, or cannot be asked."""
     owner = read_owner(output)
-    owners_output = None if owner is None else _read_path(owner / OUTPUT_PATH_NAME)
+    if owner is None:
+        return False
+    if file_status.is_unreadable(owner / OUTPUT_PATH_NAME):
+        return True
+    owners_output = _read_path(owner / OUTPUT_PATH_NAME)
     try:
         return owners_output is not None and owners_output.samefile(output)
     except OSError:

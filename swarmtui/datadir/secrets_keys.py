@@ -18,6 +18,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.user_state import user_key_path
 from swarmtui.storage.files import REAL, replace_file
 from swarmtui.storage.secrets_key import KEY_FILE, Keyring, SecretsKey
+from swarmtui.util import file_status
 
 
 def find_keys(layout: Layout) -> Keyring:
@@ -69,7 +70,7 @@ def _read_user_key() -> SecretsKey:
 
 def _provide_user_key() -> SecretsKey:
     path = user_key_path()
-    if not path.exists():
+    if not file_status.exists(path):
         path.parent.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
         key = SecretsKey()
         new = path.with_name(f"{path.name}.{key.name}")

@@ -23,6 +23,7 @@ from swarmtui.objects.encoding.codec import MalformedObject, decode, encode
 from swarmtui.objects.manifest import Manifest
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.files import REAL
+from swarmtui.util import file_status
 
 BACKUP_FORMAT = 1
 HEAD_BYTES_MAX = 1024 * 1024
@@ -80,8 +81,8 @@ class BackupWriter:
 
     def __init__(self, path: Path, head: Head, *, replace: bool = False) -> None:
         with _wrap_write_errors(path):
-            exists = path.exists()
-            is_file = path.is_file()
+            exists = file_status.exists(path)
+            is_file = file_status.is_file(path)
         if exists and not is_file:  # the final rename must not replace a special file, such as a device
             raise BackupRefused(path, "is not a regular file; choose another name")
         if os.path.lexists(path) and not replace:

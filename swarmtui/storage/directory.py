@@ -13,6 +13,7 @@ from swarmtui.objects.encoding.codec import MalformedObject, decode_json
 from swarmtui.objects.manifest import MANIFEST_FORMAT, NodeBirth, NodeEntry, raft_directory
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.errors import DirectoryInUse, DirectoryMissing, ForeignDirectory, NewerFormat
+from swarmtui.util import file_status
 
 BIRTH_FILE = "node.json"
 LOCK_FILE = "node.lock"
@@ -70,7 +71,7 @@ class NodeDirectory:
 
 def open_node_directory(path: Path) -> NodeDirectory:
     """Lock and identify a node's directory. Raises DirectoryMissing, DirectoryInUse, ForeignDirectory, NewerFormat."""
-    if not (path / BIRTH_FILE).is_file():
+    if not file_status.is_file(path / BIRTH_FILE):
         raise DirectoryMissing(path)
     lock = _lock(path)
     try:

@@ -24,6 +24,7 @@ from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.recovery import INDEXES_SKIPPED, SerializeState, index_and_term_bounds
 from swarmtui.storage.segments import SEGMENT_BYTES_MIN, intact_records, segment_number
 from swarmtui.storage.snapshots import SnapshotFiles
+from swarmtui.util import file_status
 
 COPY_PREFIX = "damaged-"  # not "raft-", because a node deletes such directories
 
@@ -46,7 +47,7 @@ class ReadableLog:
 def read_damaged_log(raft: Path, member_id: str) -> ReadableLog:
     """Read what is left in a Raft directory, without changing it. Raises NewerFormat or OSError."""
     seen = last_seen(raft.parent, member_id)
-    if not raft.is_dir():
+    if not file_status.is_directory(raft):
         return ReadableLog(None, (), seen.commit, seen.term)
     snapshots = SnapshotFiles(raft)
     snapshot = snapshots.newest_intact()
@@ -84,7 +85,7 @@ def _segments(raft: Path) -> list[tuple[int, Path]]:
 
 def copy_aside(raft: Path) -> Path | None:
     """Durably copy the log's files, if it has any, to a new directory beside it, and return that. Raises OSError."""
-    files = [path for path in raft.glob("*") if path.is_file()]
+    files = [path for path in raft.glob("*") if file_status.is_file(path)]
     if not files:
         return None
     copy = Path(tempfile.mkdtemp(prefix=COPY_PREFIX, dir=raft.parent))

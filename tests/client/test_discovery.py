@@ -1,6 +1,5 @@
 """Which cluster is selected, and that another user cannot influence the choice."""
 
-import errno
 import json
 import os
 import shutil
@@ -20,6 +19,7 @@ from swarmtui.client.discovery import (
 from swarmtui.objects.encoding.codec import encode_json
 from swarmtui.objects.manifest import MANIFEST_FORMAT, Manifest
 from tests.client.fake_swarm import register_as_host
+from tests.support.permissions import unreadable
 
 
 @pytest.fixture(autouse=True)
@@ -86,22 +86,16 @@ def test_the_argument_overrides_the_variable_which_overrides_the_nearest_cluster
 
 @pytest.mark.parametrize("selector", [None, "dev"])
 def test_an_unreadable_own_directory_is_reported(tmp_path, monkeypatch, selector):
-    """The permission error is simulated, because root can read everything."""
     closed = make_cluster(tmp_path / "dev", "dev")
-    is_file = Path.is_file
-
-    def asked(path: Path) -> bool:
-        if path.parent == closed:
-            raise PermissionError(errno.EACCES, os.strerror(errno.EACCES), str(path))
-        return is_file(path)
-
-    monkeypatch.setattr(Path, "is_file", asked)
-    with pytest.raises(NoCluster) as refused:
+    with unreadable(closed), pytest.raises(NoCluster) as refused:
         find_cluster(selector, tmp_path if selector else tmp_path / "dev")
     assert str(refused.value) == f"cannot read {closed}: Permission denied; swarmtui created it with chmod 700"
     if selector is None:
         monkeypatch.setattr(os, "getuid", lambda: os.geteuid() + 1)
-        with pytest.raises(NoCluster, match="no cluster here"):  # another user's directory is ignored
+        with (
+            unreadable(closed),
+            pytest.raises(NoCluster, match="no cluster here"),
+        ):  # another user's directory is ignored
             find_cluster(None, tmp_path / "dev")
 
 

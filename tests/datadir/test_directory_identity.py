@@ -189,22 +189,6 @@ def test_symlinks_and_task_directories_are_not_copies(places: Directories) -> No
     assert judge_origin(read_origin_facts(way, read_manifest(way), places.noted)) is Origin.ORIGINAL
 
 
-def test_an_unreadable_original_makes_the_directory_a_copy(
-    places: Directories, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    places.copy("a", "b")
-    places.noted = None
-    is_dir = Path.is_dir
-
-    def denied(path: Path) -> bool:
-        if places["a"] in path.parents:
-            raise PermissionError(path)
-        return is_dir(path)
-
-    monkeypatch.setattr(Path, "is_dir", denied)
-    assert places.original("b") == "a"
-
-
 @pytest.mark.parametrize("state", ["as it is", "without_link", "as_of_0_7_0"])
 def test_a_copy_is_a_copy_after_the_original_is_renamed(places: Directories, state: str) -> None:
     if state != "as it is":

@@ -28,6 +28,7 @@ from swarmtui.datadir.output_link import find_output
 from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.storage.files import replace_file
+from swarmtui.util import file_status
 
 STATUS_NAME = "status.json"
 PRIVATE_NAME = "private"
@@ -134,7 +135,7 @@ class TaskDirectory:
 def load_statuses(tasks: Path) -> dict[str, TaskStatus | None]:
     """Return the saved status of each task directory, keyed by task ID. None means that the task never started."""
     statuses: dict[str, TaskStatus | None] = {}
-    if not tasks.is_dir():
+    if not file_status.is_directory(tasks):
         return statuses
     for path in sorted(tasks.iterdir()):
         try:

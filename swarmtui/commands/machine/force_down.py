@@ -17,6 +17,7 @@ from swarmtui.datadir.markers.saved_shell import forget_shell
 from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.host import processes
 from swarmtui.host.leftovers import kill_leftovers, read_processes
+from swarmtui.util import file_status
 
 
 async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo | None:
@@ -61,7 +62,7 @@ async def clean_up_after_host(directory: Path, cluster_id: str) -> list[str]:
         await kill_leftovers(read_processes(layout).values(), cluster_id, descriptions.append)
         forget_piped_env(directory)
         forget_shell(directory, cluster_id)
-        nodes = sorted(layout.nodes.iterdir()) if layout.nodes.is_dir() else []
+        nodes = sorted(layout.nodes.iterdir()) if file_status.is_directory(layout.nodes) else []
         await remove_all_containers(nodes, cluster_id, descriptions.append)
     except BlockingIOError:
         raise HostFailed(f"the cluster in {directory.parent} is still starting; try again") from None

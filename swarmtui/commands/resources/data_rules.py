@@ -10,6 +10,7 @@ from swarmtui.datadir.markers.shared_volumes import SharedVolumes, record_shared
 from swarmtui.objects.stacks import prefix_of
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.util import file_status
 lazy from swarmtui.agent.task.volumes import used_volumes
 
 # Every valid volume name matches this. Other names are skipped, because a marker file is named after its volume.
@@ -41,7 +42,7 @@ def find_changed_volume_names(directory: Path, file: ClusterFile, stack: str = "
         full_key = prefix_of(stack) + key
         path = directory / VOLUMES_DIRECTORY / full_key
         recorded_name = recorded_volume_name(directory, full_key)
-        if recorded_name not in ("", name) and path.exists():
+        if recorded_name not in ("", name) and file_status.exists(path):
             errors.append(
                 f"volume {key} is now named {name}, but a process has one directory for it, "
                 f"with the data of {recorded_name}; "

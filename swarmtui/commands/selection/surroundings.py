@@ -16,6 +16,7 @@ from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.file_text import is_yaml
+from swarmtui.util import file_status
 lazy from swarmtui.commands.selection.includes import is_included
 
 
@@ -44,7 +45,7 @@ class Surroundings:
         paths = tuple(base / name for name in kept_files.names)
         piped = {base / PIPED_NAME: kept_files.piped_text} if kept_files.piped_text else {}
         piped |= {base / name: text for name, text in kept_files.pipe_texts.items()}
-        all_exist = bool(paths) and all(path in piped or path.is_file() for path in paths)
+        all_exist = bool(paths) and all(path in piped or file_status.is_file(path) for path in paths)
         if all_exist and not kept_files.is_from_run:
             return FoundFiles(paths), piped
         default = self._default_files(base)

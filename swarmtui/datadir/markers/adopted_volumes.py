@@ -7,6 +7,7 @@ import contextlib
 from pathlib import Path
 
 from swarmtui.datadir.markers.marker import list_keys, text_marker
+from swarmtui.util import file_status
 
 DIRECTORY_NAME = "adopted-volumes"
 
@@ -26,7 +27,7 @@ def claim_volume(directory: Path, key: str, name: str) -> str:
     record = directory / DIRECTORY_NAME / name
     with contextlib.suppress(FileNotFoundError):
         record.with_name(key).rename(record)
-    return record.read_text("utf-8") if record.exists() else ""
+    return record.read_text("utf-8") if file_status.exists(record) else ""
 
 
 def adopted_volumes(directory: Path) -> dict[str, str]:

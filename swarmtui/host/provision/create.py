@@ -49,6 +49,7 @@ from swarmtui.storage.errors import SALVAGE_ADVICE, DiskFailure
 from swarmtui.storage.files import REAL
 from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.segments import SEGMENT_BYTES_MIN
+from swarmtui.util import file_status
 from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.version import __version__
 
@@ -98,7 +99,8 @@ def create_cluster(
             _recover_interrupted_replace(old_directory, layout.directory)
             with suppress(OSError):
                 layout.directory.rmdir()  # an empty directory holds no cluster
-            if layout.directory.exists() and not (is_remainder(layout.directory) or may_replace(layout.directory)):
+            is_taken = file_status.exists(layout.directory) and not is_remainder(layout.directory)
+            if is_taken and not may_replace(layout.directory):
                 raise ClusterExists(f"{layout.directory} already exists")
             manifest = _build_manifest(cluster_file, layout, [os.path.relpath(file, base) for file in files])
             if former is not None:
@@ -147,7 +149,7 @@ def _refuse_without_permissions(directory: Path) -> None:
 
 def _recover_interrupted_replace(old_directory: Path, directory: Path) -> None:
     """Recover from a crash during a replacement: restore the old cluster if the new one is missing, else delete it."""
-    if old_directory.is_dir() and not directory.exists():
+    if file_status.is_directory(old_directory) and not file_status.exists(directory):
         old_directory.rename(directory)
     _delete_replaced(old_directory, directory)
 
@@ -216,12 +218,13 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> ErrorWit
     if error := _wrong_node_error(node_layout, node, manifest):
         return error
     # Every node needs its `node.json`, and a manager also needs its Raft log.
-    if node_layout.node_json.exists() and (node.role is NodeRole.WORKER or node_layout.raft_path(node).is_dir()):
+    has_identity = file_status.exists(node_layout.node_json)
+    if has_identity and (node.role is NodeRole.WORKER or file_status.is_directory(node_layout.raft_path(node))):
         return None
     if node.role is NodeRole.MANAGER:
         if not node_layout.directory.exists():
             problem = f"its directory {node_layout.directory} is gone"
-        elif node_layout.node_json.exists():
+        elif has_identity:
             problem = f"its directory {node_layout.directory} has lost its log"
             if len(manifest.managers) == 1:
                 return ErrorWithAdvice(problem, advice=SALVAGE_ADVICE)

@@ -35,6 +35,7 @@ from swarmtui.platforms.free_ports import NoFreePort, free_port
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.files import REAL, replace_file
 from swarmtui.storage.log import RaftStorage
+from swarmtui.util import file_status
 from swarmtui.wire.certificates import NotCertified
 
 
@@ -153,7 +154,7 @@ def write_manifest(layout: Layout, manifest: Manifest) -> None:
 def _save_entry(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest:
     new_manifest = manifest.with_node(entry)
     node_layout = layout.node(entry.name)
-    if node_layout.node_json.exists():  # a lost directory must not be recreated as a side effect
+    if file_status.exists(node_layout.node_json):  # a lost directory must not be recreated as a side effect
         replace_file(node_layout.node_json, encode_json(NodeBirth(node_id=entry.id, manifest=new_manifest)).encode())
     write_manifest(layout, new_manifest)
     return new_manifest
@@ -167,7 +168,7 @@ def _has_role_on_disk(node_layout: NodeLayout, entry: NodeEntry) -> bool:
 
 def _make_empty_log(node_layout: NodeLayout, entry: NodeEntry) -> None:
     path = node_layout.raft_path(entry)
-    if not node_layout.directory.is_dir():
+    if not file_status.is_directory(node_layout.directory):
         return  # the directory is lost, which is reported when the node starts
     if path.exists():
         shutil.rmtree(path)  # left by a crash before node.json referred to it, so it holds no vote

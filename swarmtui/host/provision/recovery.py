@@ -26,6 +26,7 @@ from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.recovery import LogSummary, NoSurvivor, begin_epoch, plan_new_epoch, summarize_log
 from swarmtui.storage.snapshots import SnapshotFiles
 from swarmtui.store import Frozen, MalformedSnapshot, Store
+from swarmtui.util import file_status
 
 
 class RecoveryRefused(Exception):
@@ -79,15 +80,15 @@ def lost_managers(directory: Path, off: Collection[str], refused: Collection[str
 
 
 def _can_be_salvaged(layout: Layout, manifest: Manifest, node: NodeEntry) -> bool:
-    return len(manifest.managers) == 1 and layout.node(node.name).node_json.exists()
+    return len(manifest.managers) == 1 and file_status.exists(layout.node(node.name).node_json)
 
 
 def _describe_missing(layout: Layout, node: NodeEntry) -> str:
     """Return which part of a manager's data is gone, or "" if none is."""
     node_layout = layout.node(node.name)
-    if node_layout.node_json.exists() and node_layout.raft_path(node).is_dir():
+    if file_status.exists(node_layout.node_json) and file_status.is_directory(node_layout.raft_path(node)):
         return ""
-    return "its log is gone" if node_layout.directory.is_dir() else "its directory is gone"
+    return "its log is gone" if file_status.is_directory(node_layout.directory) else "its directory is gone"
 
 
 def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> ManagerSurvey:
