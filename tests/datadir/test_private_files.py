@@ -21,7 +21,8 @@ from swarmtui.wire.certificates import load_credentials
 from tests.host.helpers import small_file
 from tests.system.promises import released
 
-RELEASES = [value for value in vars(released).values() if isinstance(value, released.StoredCluster)]
+STORED = [value for value in vars(released).values() if isinstance(value, released.StoredCluster)]
+RELEASES = STORED[: STORED.index(released.VERSION_0_20)]  # those with their keys in the project
 FILE_CHANGES = ("replace", "link", "unlink", "mkdir", "rmdir")
 
 

@@ -28,6 +28,9 @@ VERSION_0_10 (commit 7274f3d9, still format 2): the same project and history as 
 VERSION_0_11 (commit d72eef31), VERSION_0_12 (9ba4e1a6), VERSION_0_13 (d7df2a96), VERSION_0_14 (6a04a133),
 VERSION_0_15 (a408788f), VERSION_0_16 (5e2995f4), VERSION_0_17 (87d35125), VERSION_0_18 (b337cb310) and VERSION_0_19
 (4d430dcc6), still format 2: the same again.
+
+VERSION_0_20 (commit ffb25c65e, on Python 3.11, still format 2): the same again, with its certificates and keys in the
+state directory.
 """
 
 import json
@@ -59,7 +62,8 @@ class StoredCluster:
         prefixes = tuple(f"{self.name}/.swarmtui/{name}" for name in only) or ""
         with tarfile.open(DATA / f"{self.archive}.tar.xz") as archive:
             members = [member for member in archive.getmembers() if member.name.startswith(prefixes)]
-            archive.extractall(into, members)
+            # The links of ended tasks lead to where the cluster was made.
+            archive.extractall(into, [member for member in members if not member.issym()])
         data = into / self.name / ".swarmtui"
         for output in data.parent.glob("state/swarmtui/output/*"):
             (data / "output-path").write_text(str(output))  # a real move leaves the state directory in its place
@@ -107,6 +111,7 @@ VERSION_0_16 = StoredCluster("version-0.16.0", "inlet", LAST_PORT + 13)
 VERSION_0_17 = StoredCluster("version-0.17.0", "sound", LAST_PORT + 14)
 VERSION_0_18 = StoredCluster("version-0.18.0", "strait", LAST_PORT + 15)
 VERSION_0_19 = StoredCluster("version-0.19.0", "channel", LAST_PORT + 16)
+VERSION_0_20 = StoredCluster("version-0.20.0", "cove", LAST_PORT + 17)
 
 
 def expected(real: RealCluster, name: str) -> Any:

@@ -21,6 +21,7 @@ from tests.system.promises.released import (
     VERSION_0_17,
     VERSION_0_18,
     VERSION_0_19,
+    VERSION_0_20,
     StoredCluster,
     assert_has_the_stored_state,
 )
@@ -53,6 +54,7 @@ RELEASES = {
     "0.17.0": Release(VERSION_0_17, db_starts=3, mail_runs=2, election="n2 leader of term 4", killed="n1"),
     "0.18.0": Release(VERSION_0_18, db_starts=3, mail_runs=2, election="n3 leader of term 4"),
     "0.19.0": Release(VERSION_0_19, db_starts=3, mail_runs=2, election="n3 leader of term 4"),
+    "0.20.0": Release(VERSION_0_20, db_starts=3, mail_runs=3, election="n1 leader of term 4", killed="n3"),
 }
 
 
