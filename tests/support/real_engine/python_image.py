@@ -1,6 +1,7 @@
 """Builds a stand-in for Docker's `python` image from this interpreter, because the tests' engine cannot pull."""
 
 import io
+import os
 import re
 import subprocess
 import sys
@@ -21,7 +22,8 @@ def python_archive(program: Path) -> bytes:
         *subprocess.check_output([python, "-I", "-S", "-c", LIST_MODULES, program], text=True).splitlines(),
     }
     linked = subprocess.check_output(["ldd", python, *(file for file in files if file.endswith(".so"))], text=True)
-    files |= set(re.findall(r"(/\S+) \(0x", linked))
+    # One library may be listed under several spellings, such as bin/../lib and lib/python3.15/../../lib.
+    files |= {os.path.normpath(file) for file in re.findall(r"(/\S+) \(0x", linked)}
     archive = io.BytesIO()
     with tarfile.open(fileobj=archive, mode="w", dereference=True) as tar:
         for directory in sorted({parent for file in (*files, "/bin/python3") for parent in Path(file).parents[:-1]}):

@@ -1,17 +1,15 @@
 """Stopping a service, attaching to it, and running commands in its environment."""
 
 import os
-import select
 import socket
-import subprocess
 
 import psutil
 import pytest
 
-from tests.console.support.real_terminal import on_terminal
+from tests.console.support.real_terminal import RealTerminal, on_terminal
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for
-from tests.system.cluster.real_cluster import PATIENCE_S, RealCluster
+from tests.system.cluster.real_cluster import RealCluster
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -41,23 +39,37 @@ def test_a_stopped_service_frees_its_port_and_starts_again_after_down(cluster: R
     cluster.wait_running("web", 1)
 
 
-def test_attach_can_drive_a_debugger_at_a_breakpoint(cluster: RealCluster) -> None:
+def start_at_breakpoint(cluster: RealCluster) -> None:
     (cluster.directory / "app.py").write_text("answer = 41\nbreakpoint()\nraise SystemExit(answer)\n")
     service = 'command = ["python", "app.py"]\ntty = true\nrestart = "no"\n'
     cluster.up(f"[cluster]\nname = 'day'\nmanagers = 1\n[services.app]\n{service}")
+
+
+def change_the_answer(terminal: RealTerminal) -> None:
+    """Use pdb's prompt, which edits the line itself: Tab completes a name, and Backspace erases."""
+    terminal.type("p answ\t", "(Pdb) p answer")
+    terminal.type(" + 12\x7f\r", "\n42")
+    terminal.type("answer = 7\r", "answer = 7")
+    terminal.type("continue\r")
+
+
+def test_attach_can_drive_a_debugger_at_a_breakpoint(cluster: RealCluster) -> None:
+    start_at_breakpoint(cluster)
     assert cluster.run("exec", "app", "printenv", "SWARMTUI_SERVICE").stdout == "app\n"
-    ours, theirs = os.openpty()
-    with subprocess.Popen(
-        [*cluster.command, "attach", "app"], cwd=cluster.directory, env=cluster.environment, stdin=theirs, stdout=theirs
-    ) as attached:
-        os.close(theirs)
-        for line in (b"(Pdb) ", b"answer = 7\r", b"(Pdb) ", b"continue\r"):
-            if line.endswith(b"\r"):
-                os.write(ours, line)
-            else:
-                read_until(ours, line)
-        assert attached.wait(PATIENCE_S) == 7
-    os.close(ours)
+    with on_terminal(cluster, "attach app", 80, 24) as terminal:
+        terminal.type("", "(Pdb)")
+        change_the_answer(terminal)
+        terminal.wait_for_exit()
+        assert os.waitid(os.P_PID, terminal.pid, os.WEXITED | os.WNOWAIT).si_status == 7
+
+
+def test_the_console_can_drive_a_debugger_at_a_breakpoint(cluster: RealCluster) -> None:
+    start_at_breakpoint(cluster)
+    with on_terminal(cluster, "console", 100, 30) as terminal:
+        terminal.type("", "1 running")
+        terminal.type("A", "Ctrl-P Ctrl-Q", "(Pdb)")
+        change_the_answer(terminal)
+        wait_for(lambda: terminal.read() and "exit (7)" in cluster.run("service", "ps", "app").stdout, "the exit")
 
 
 def test_attach_shows_the_last_lines_and_detaches_from_a_program_without_a_terminal(cluster: RealCluster) -> None:
@@ -70,14 +82,6 @@ def test_attach_shows_the_last_lines_and_detaches_from_a_program_without_a_termi
         terminal.type("\x10\x11")
         wait_for(lambda: psutil.Process(terminal.pid).status() == psutil.STATUS_ZOMBIE, "the detach")
     assert cluster.run("exec", "ask", "echo", "alive").stdout == "alive\n"
-
-
-def read_until(terminal: int, text: bytes) -> None:
-    said = b""
-    while not said.endswith(text):
-        readable, _, _ = select.select([terminal], [], [], PATIENCE_S)
-        assert readable, said
-        said += os.read(terminal, 4096)
 
 
 @pytest.mark.any_user
