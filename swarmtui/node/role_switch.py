@@ -4,6 +4,7 @@ The node's directory determines its role. The exception is a member that Raft ha
 and continues as a worker. Its log is deleted only after the leader, and then the host, have recorded the demotion.
 """
 
+import gc
 import shutil
 from collections.abc import Callable
 from functools import partial
@@ -101,6 +102,7 @@ class RoleSwitch:
         events = self._events
         configuration = initial_configuration(manifest, entry)
         recovered = await log_worker.run(open_disk, self._directory.raft, entry.member_id, configuration)
+        gc.freeze()  # Otherwise each full collection would visit all rows of the store.
         for note in recovered.storage.notes:
             events.emit(EventKind.RAFT, note)
         self.side = ManagerSide(entry, manifest, recovered, log_worker, snapshot_worker, events)
@@ -118,6 +120,7 @@ class RoleSwitch:
             self.side = None
             self._on_demoted()
         await log_worker.run(recovered.storage.close)  # runs after all queued writes
+        gc.unfreeze()  # The store may be part of a frozen cycle, which could never be freed.
 
     async def _delete_old_logs(self) -> None:
         for path in self._directory.obsolete_raft_directories():

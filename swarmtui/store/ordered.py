@@ -1,10 +1,10 @@
 """A sorted set of strings with efficient prefix lookup.
 
 The strings are stored in consecutive sorted blocks of at most BLOCK_MAX. Adding or removing one rebuilds only its
-block, which takes microseconds. A frozen copy shares the blocks, which are copied on write.
+block, which takes microseconds. A frozen copy shares the blocks.
 
-A block is a dict without values, because the garbage collector does not track dicts of strings. With lists, each full
-collection would take a tenth of a second per million strings.
+A block is a tuple, because the garbage collector does not track a tuple of strings. With lists, each full collection
+would visit every string.
 """
 
 from bisect import bisect_left, insort
@@ -12,9 +12,9 @@ from collections.abc import Iterator, Sequence
 
 import attrs
 
-BLOCK_MAX = 85  # the capacity of a dict with 128 slots
+BLOCK_MAX = 85  # each change copies a block
 
-Block = dict[str, None]
+Block = tuple[str, ...]
 
 
 @attrs.frozen
@@ -31,7 +31,6 @@ class SortedKeys:
     def __init__(self, frozen: FrozenKeys = FrozenKeys()) -> None:
         self._blocks = frozen.blocks.copy()
         self._last = frozen.last.copy()
-        self._shared = bytearray(b"\x01" * len(self._blocks))  # 1 for each block that a frozen copy may also hold
 
     def add(self, key: str) -> None:
         """Add a string that is not in the set yet. This is fastest if it sorts last."""
@@ -42,16 +41,16 @@ class SortedKeys:
         keys = list(self._blocks[position])
         insort(keys, key)
         if len(keys) <= BLOCK_MAX:
-            self._replace(position, keys)
+            self._blocks[position] = tuple(keys)
         else:
             half = len(keys) // 2
-            self._replace(position, keys[half:])
+            self._blocks[position] = tuple(keys[half:])
             self._insert(position, keys[:half])
 
     def _append(self, key: str) -> None:
         """Add a string that sorts last. A full block is not split; a new one is started."""
         if self._blocks and len(self._blocks[-1]) < BLOCK_MAX:
-            self._writable_last_block()[key] = None
+            self._blocks[-1] += (key,)
             self._last[-1] = key
         else:
             self._insert(len(self._blocks), (key,))
@@ -65,7 +64,7 @@ class SortedKeys:
         appended_count = 0
         if self._blocks and len(self._blocks[-1]) < BLOCK_MAX:
             appended_count = min(BLOCK_MAX - len(self._blocks[-1]), len(keys))
-            self._writable_last_block().update(dict.fromkeys(keys[:appended_count]))
+            self._blocks[-1] += tuple(keys[:appended_count])
             self._last[-1] = keys[appended_count - 1]
         for start in range(appended_count, len(keys), BLOCK_MAX):
             self._insert(len(self._blocks), keys[start : start + BLOCK_MAX])
@@ -76,29 +75,17 @@ class SortedKeys:
         keys = list(self._blocks[position])
         del keys[bisect_left(keys, key)]
         if keys:
-            self._replace(position, keys)
+            self._blocks[position] = tuple(keys)
             self._last[position] = keys[-1]
         else:
-            del self._blocks[position], self._last[position], self._shared[position]
-
-    def _replace(self, position: int, keys: Sequence[str]) -> None:
-        self._blocks[position] = dict.fromkeys(keys)
-        self._shared[position] = 0
+            del self._blocks[position], self._last[position]
 
     def _insert(self, position: int, keys: Sequence[str]) -> None:
-        self._blocks.insert(position, dict.fromkeys(keys))
+        self._blocks.insert(position, tuple(keys))
         self._last.insert(position, keys[-1])
-        self._shared.insert(position, 0)
-
-    def _writable_last_block(self) -> Block:
-        if self._shared[-1]:
-            self._blocks[-1] = self._blocks[-1].copy()
-            self._shared[-1] = 0
-        return self._blocks[-1]
 
     def freeze(self) -> FrozenKeys:
         """Return an immutable copy that shares the blocks."""
-        self._shared = bytearray(b"\x01" * len(self._blocks))
         return FrozenKeys(self._blocks.copy(), self._last.copy())
 
     def with_prefix(self, prefix: str) -> Iterator[str]:

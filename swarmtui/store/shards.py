@@ -6,6 +6,8 @@ newer `version`.
 
 Rows are spread over PARTS dictionaries by hash, because resizing or freeing a single huge dictionary would cause a long
 pause. A sorted index of the keys serves prefix listings, and lets snapshots be written and read without sorting.
+
+A full garbage collection would visit every row of these dictionaries, so a node calls `gc.freeze` once they exist.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -62,20 +62,15 @@ def test_shards_behave_like_a_dict_and_views_never_change(steps: list[tuple[str,
         assert len(copy) == len(then)
 
 
-def test_rows_and_their_dicts_are_not_tracked_by_the_garbage_collector() -> None:
+def test_rows_and_blocks_of_keys_are_not_tracked_by_the_garbage_collector() -> None:
     """Scanning a million rows would pause the process for a tenth of a second."""
     shards = filled(2_000)
     frozen = shards.freeze(1)
     shards.put("key-00001", row("key-00001", 2))
     shards.put("key", row("key", 2))  # sorts before the others, so its block is rebuilt
-    dictionaries = [
-        *frozen.parts,
-        *frozen.preserved,
-        *frozen.order.blocks,
-        *shards.freeze(2).order.blocks,
-    ]
+    gc.collect(0)  # A tuple may be tracked until its first collection.
     assert not gc.is_tracked(shards.get("key-00001"))
-    assert dictionaries
+    assert not any(map(gc.is_tracked, [*frozen.order.blocks, *shards.freeze(2).order.blocks]))
 
 
 def test_only_rows_that_a_live_view_includes_are_preserved() -> None:

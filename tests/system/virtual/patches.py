@@ -6,6 +6,7 @@ Only `_patch_scheduler` and `install_run_queue` use trio's internals.
 import contextlib
 import errno
 import fcntl
+import gc
 import importlib
 import os
 import pkgutil
@@ -67,6 +68,8 @@ def patched(
         _close_afterwards(patch, RealFile, cleanup)
         _close_afterwards(patch, ServedDirectory, cleanup)
         patch.setattr(trio.to_thread, "run_sync", run_inline)
+        patch.setattr(gc, "freeze", lambda: None)  # a node's call would keep each simulation in memory
+        patch.setattr(gc, "unfreeze", lambda: None)
         patch.setattr(retries, "_log_traceback", on_error)
         yield
 
