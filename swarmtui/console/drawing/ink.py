@@ -6,7 +6,6 @@ An ink names a meaning (`leader`, `down`, `term-3-fill`), never a colour. `style
 import locale
 import os
 import re
-import sys
 from collections.abc import Iterable
 from itertools import groupby
 from operator import itemgetter
@@ -193,11 +192,15 @@ def to_ascii(text: str) -> str:
     return _NOT_ASCII.sub(lambda match: "?" * cell_len(match[0]), translated)
 
 
+COERCED_LOCALES = ("C.UTF-8", "C.utf8", "UTF-8")  # from PEP 538
+
+
 def needs_ascii() -> bool:
     """Whether the terminal may be unable to display anything but ASCII."""
     if os.environ.get("SWARMTUI_ASCII") or os.environ.get("TERM") in ("linux", "vt100", "vt220"):
         return True
-    # Python switches to UTF-8 in the C locale, so its encoding says nothing about the terminal.
-    if sys.flags.utf8_mode and (os.environ.get("LC_ALL") or os.environ.get("LANG")) in ("C", "POSIX"):
+    # With LANG=C, Python sets LC_CTYPE to a UTF-8 locale of its own choice, which says nothing about the terminal.
+    is_coerced = os.environ.get("LC_CTYPE") in COERCED_LOCALES and not os.environ.get("LC_ALL")
+    if is_coerced and os.environ.get("LANG") in ("C", "POSIX"):
         return True
-    return not locale.getpreferredencoding(do_setlocale=False).lower().startswith("utf")
+    return not locale.getencoding().lower().startswith("utf")

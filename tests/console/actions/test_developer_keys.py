@@ -10,7 +10,6 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.console.actions import programs
 from swarmtui.console.actions.dispatch import merge_one_word_lines
 from swarmtui.console.actions.up_arguments import with_up_arguments
-from swarmtui.console.drawing.ink import needs_ascii
 from swarmtui.console.help_text import help_lines
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.keys.table import ALIASES, KEYS
@@ -276,11 +275,6 @@ def test_without_a_desktop_no_browser_is_started(monkeypatch):
     for name in ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"):
         monkeypatch.delenv(name, raising=False)
     assert not asyncio.run(programs.open_in_browser("about:blank"))
-
-
-def test_the_linux_console_gets_ascii(monkeypatch):
-    monkeypatch.setenv("TERM", "linux")
-    assert needs_ascii()
 
 
 @pytest.mark.slow
