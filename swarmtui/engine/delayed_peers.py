@@ -19,7 +19,7 @@ from swarmtui.engine.responses import Attachment
 from swarmtui.objects.faults.traffic import Delay
 from swarmtui.objects.networks import CONTAINER_MODE
 
-DELAY_IMAGE = "python:3.13-alpine"
+DELAY_IMAGE = "python:3.15-alpine"
 PROGRAM = Path(__file__).with_name("delay_program.py")
 STDOUT = 1
 
