@@ -3,13 +3,13 @@
 import contextlib
 import json
 import os
-import pty
 import resource
 import signal
 import socket
 import subprocess
 import sys
 import tempfile
+import termios
 from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
@@ -28,7 +28,7 @@ from tests.support.waiting import wait_for
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="commands are ordinary processes elsewhere")
 
 ROOT = Path(__file__).parents[2]
-# -S skips the .pth file that names the checkout. With LC_ALL=C, Python 3.11 cannot read it unless that path is ASCII.
+# -S skips the .pth file that names the checkout, so IMPORT_PATH has it.
 PROGRAM = (sys.executable, "-S", "-m", "tests.cli.warm_process")
 IMPORT_PATH = os.pathsep.join([str(ROOT), *sys.path])
 LIMIT_S = 20
@@ -165,17 +165,19 @@ def test_a_large_environment_arrives_complete(run) -> None:
 def test_help_is_as_wide_as_the_terminal(warm: subprocess.Popen[bytes], environment: dict[str, str]) -> None:
     shown = []
     for words in ([*PROGRAM, "ask"], [sys.executable, "-m", "swarmtui"]):
-        pid, terminal = pty.fork()
-        if pid == 0:
-            os.chdir("/")
-            os.execvpe("bash", ["bash", "-c", 'stty cols 57; exec "$@"', "bash", *words, "ps", "--help"], environment)
+        terminal, theirs = os.openpty()
+        termios.tcsetwinsize(theirs, (24, 57))
+        streams = {"stdin": theirs, "stdout": theirs, "stderr": theirs}
+        process = subprocess.Popen([*words, "ps", "--help"], cwd="/", env=environment, **streams)
+        os.close(theirs)
         printed = b""
         try:
             while data := os.read(terminal, 4096):
                 printed += data
         except OSError:
             pass  # the terminal is closed
-        assert os.waitpid(pid, 0)[1] == 0
+        os.close(terminal)
+        assert process.wait(LIMIT_S) == 0
         shown.append(printed)
     assert shown[0] == shown[1]
 
