@@ -1,6 +1,5 @@
 """A real network outage, made with nftables in a private network namespace."""
 
-import ctypes
 import os
 import shutil
 import subprocess
@@ -10,7 +9,6 @@ from pathlib import Path
 
 from tests.system.cluster.real_cluster import RealCluster, ended
 
-CLONE_NEWNET = 0x40000000
 # Packets are dropped on input, because a drop on output would give the sender an error.
 RULES = "table inet outage {\n chain input {\n type filter hook input priority 0\n meta l4proto tcp drop\n }\n}\n"
 
@@ -35,10 +33,8 @@ class IsolatedCluster(RealCluster):
 @contextmanager
 def isolated_cluster(directory: Path) -> Iterator[IsolatedCluster]:
     """Move this thread into a new network namespace, and run three managers and a worker in it."""
-    libc = ctypes.CDLL(None, use_errno=True)  # os.unshare needs Python 3.12
     with open("/proc/thread-self/ns/net") as before:
-        if libc.unshare(CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), "cannot create a network namespace")
+        os.unshare(os.CLONE_NEWNET)
         real = IsolatedCluster(directory)
         # A changed command bypasses the shared fork server, which is outside the namespace.
         real.command.insert(1, "-u")
@@ -50,4 +46,4 @@ def isolated_cluster(directory: Path) -> Iterator[IsolatedCluster]:
             try:
                 ended(real)
             finally:
-                libc.setns(before.fileno(), CLONE_NEWNET)
+                os.setns(before, os.CLONE_NEWNET)

@@ -7,7 +7,6 @@
 - A mounted file is bound when its container is created, so a new file at the same path does not replace it (WSL 2).
 """
 
-import ctypes
 import hashlib
 import json
 import os
@@ -28,7 +27,6 @@ Json = dict[str, Any]  # not the product's alias: the sequence model imports thi
 
 PORT_LINGER_S = 2.0
 PORT_POLL_S = 0.25
-CLONE_NEWNET = 0x40000000
 READ_BYTES = 65536
 AWAY = b"HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
 WSL_MOUNTS = "/run/desktop/mnt/host/wsl/docker-desktop-bind-mounts/Ubuntu/"
@@ -112,7 +110,7 @@ class _Network:
 
     def __init__(self) -> None:
         self._inside = ThreadPoolExecutor(1)
-        assert self._inside.submit(ctypes.CDLL(None).unshare, CLONE_NEWNET).result() == 0
+        self._inside.submit(os.unshare, os.CLONE_NEWNET).result()
         self.thread_id = self._inside.submit(threading.get_native_id).result()
         self._servers: dict[int, _Server] = {}
         self._seen_at: dict[int, float] = {}
