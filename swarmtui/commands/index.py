@@ -64,7 +64,7 @@ COMMON = (
 
 def common_options(command: IndexedCommand | Command) -> list[IndexedParameter]:
     """Return the options common to all commands, except those whose flags this command defines itself."""
-    command_flags = {name for parameter in command.parameters for name in parameter.flags}
+    command_flags = {*parameter.flags for parameter in command.parameters}
     return [parameter for parameter in COMMON if not command_flags & set(parameter.flags)]
 
 

@@ -132,7 +132,7 @@ def _delete_keys_in_project(layout: Layout) -> None:
 
 
 def _delete(directory: Path, patterns: tuple[str, ...]) -> None:
-    for path in [path for pattern in patterns for path in directory.glob(pattern)]:
+    for path in [*directory.glob(pattern) for pattern in patterns]:
         if path.is_dir() and not path.is_symlink():
             shutil.rmtree(path, ignore_errors=True)
         else:

@@ -21,6 +21,6 @@ def copy_for_user(original: Path, task_directory: Path, uid: int) -> Path:
 def refresh_copies(original: Path, node: NodeLayout) -> None:
     """Update the copies that a node's tasks have of a file that was just replaced."""
     places = {node.tasks, node.tasks_in_project}
-    for copy in [copy for tasks in places for copy in tasks.glob(f"*/{original.name}")]:
+    for copy in [*tasks.glob(f"*/{original.name}") for tasks in places]:
         with suppress(OSError):  # the task may have just been removed
             copy_for_user(original, copy.parent, copy.stat().st_uid)

@@ -30,7 +30,7 @@ def dependents_limit_s(view: ManagerView) -> float:
     total_s = 0.0
     # The first group has no dependencies, so it stops with its nodes.
     for names in _groups(view)[1:]:
-        tasks = [task for name in names for task in running_tasks.get(name, ())]
+        tasks = [*running_tasks.get(name, ()) for name in names]
         total_s += max(map(_limit_s, tasks), default=0.0)
     return total_s
 

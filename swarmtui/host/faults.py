@@ -132,7 +132,7 @@ class Fault:
         if not self.groups or not self.groups[-1]:
             return self
         *other_sides, last_side = self.groups
-        cut_off_nodes = [node for side in other_sides for node in side]
+        cut_off_nodes = [*side for side in other_sides]
         groups = (*other_sides, (*last_side, name))
         wires = (*self.wires, *(wire for node in cut_off_nodes for wire in _cut_both_ways(name, node)))
         text = f"{self.text.removesuffix(self.healed_text)} {name}{self.healed_text}"
@@ -176,7 +176,7 @@ class FaultTable:
         complete_groups = self._complete_groups(groups)
         side = {name: number for number, group in enumerate(complete_groups) for name in group}
         pairs = [(first, second) for first in self.nodes for second in self.nodes if side[first] < side[second]]
-        wires = [wire for pair in pairs for wire in _cut_both_ways(*pair)]
+        wires = [*_cut_both_ways(*pair) for pair in pairs]
         text = "partition " + " / ".join(" ".join(group) for group in complete_groups)
         return self._add_fault(FaultKind.PARTITION, text, now, for_s, self.nodes, wires, complete_groups)
 
@@ -407,7 +407,7 @@ class FaultTable:
 
     def _complete_groups(self, groups: Sequence[Sequence[str]]) -> list[tuple[str, ...]]:
         """Validate a partition's groups, and add the nodes that none of them names. Raises InvalidFault."""
-        named_nodes = [name for group in groups for name in group]
+        named_nodes = [*group for group in groups]
         for name in named_nodes:
             self._check_node(name)
         duplicates = sorted({name for name in named_nodes if named_nodes.count(name) > 1})
@@ -432,7 +432,7 @@ def _groups_to_rule_sides(groups: Sequence[Sequence[str]]) -> tuple[tuple[End, .
 
 def _is_affected_by_rule(rule: TrafficRule, end: End) -> bool:
     """Whether the rule applies to any task of `end`, which is a service or one of its slots."""
-    named_ends = [named_end for side in rule.sides for named_end in side]
+    named_ends = [*side for side in rule.sides]
     if any(end.includes(named_end) for named_end in named_ends):
         return True
     if _is_included(end, rule.healed):
@@ -447,7 +447,7 @@ def _is_included(end: End, ends: Iterable[End]) -> bool:
 
 
 def _validate_traffic_rule(rule: TrafficRule) -> None:
-    ends = [end for side in rule.sides for end in side]
+    ends = [*side for side in rule.sides]
     if rule.is_between_nodes:
         raise InvalidFault("one fault names either nodes, or services and tasks")
     if duplicates := [end for end in ends if ends.count(end) > 1]:

@@ -38,7 +38,7 @@ def read_processes(layout: Layout) -> dict[str, ProcessName]:
 async def kill_leftovers(old_nodes: Iterable[ProcessName], cluster_id: str, report: Callable[[str], object]) -> None:
     """Kill the node processes in `old_nodes`, their descendants and all of the cluster's tasks. Report each kill."""
     nodes = [process for process in map(ProcessName.find, old_nodes) if process is not None]
-    descendants = [process for node in nodes for process in processes.descendants(node)]
+    descendants = [*processes.descendants(node) for node in nodes]
     # Resume them first, because a paused node cannot notice that the host is gone.
     for process in [*reversed(descendants), *nodes]:
         processes.send_signal(process, signal.SIGCONT)

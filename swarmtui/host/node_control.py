@@ -394,7 +394,7 @@ class NodeControl:
 
     async def _undo_effects(self, ended: list[Fault]) -> list[str]:
         """Undo the effects of ended faults: start nodes and update links. Return the errors of failed starts."""
-        powered = {name for fault in ended if traits_of(fault.kind).is_power for name in fault.nodes}
+        powered = {*fault.nodes for fault in ended if traits_of(fault.kind).is_power}
         refused = await self._power_on(name for name in self.supervisors if name in powered)
         await self._pacing.wait_for_target_pace()
         await self._wait_until_nodes_confirm()

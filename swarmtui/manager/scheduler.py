@@ -284,7 +284,7 @@ def _narrate_assignment(placed: Sequence[tuple[Task, NodeUsage]], task_counts: T
     task, usage = placed[0]
     ids = [task.id for task, _ in placed]
     # "had" is flat: two counts for each task, in the order of "tasks". `explain` reads them.
-    data = Assignment(name=task.service_name, tasks=ids, had=[count for id in ids for count in task_counts[id]])
+    data = Assignment(name=task.service_name, tasks=ids, had=[*task_counts[id] for id in ids])
     if len(placed) == 1:
         of_service, in_total = task_counts[task.id]
         text = (

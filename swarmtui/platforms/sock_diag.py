@@ -104,7 +104,7 @@ def connections() -> list[Socket]:
 def _list(states: int, ends: bytes = b"") -> list[Socket]:
     families = (socket.AF_INET, socket.AF_INET6)
     flags = NLM_F_REQUEST | NLM_F_DUMP
-    return [tcp_socket for family in families for tcp_socket in _query(family, states, ends, flags)]
+    return [*_query(family, states, ends, flags) for family in families]
 
 
 def _query(family: int, states: int, ends: bytes, flags: int) -> Iterator[Socket]:

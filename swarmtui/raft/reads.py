@@ -72,7 +72,7 @@ class ReadRounds:
 
     def abandon(self) -> list[Read]:
         """Remove and return all unconfirmed reads."""
-        reads = [read for asked in self.asked for read in asked.reads] + self.waiting
+        reads = [*asked.reads for asked in self.asked] + self.waiting
         self.asked.clear()
         self.waiting = []
         self.size = 0

@@ -17,7 +17,7 @@ def transaction_contents(data: bytes, store: Store | None = None, *, has_outcome
         decoded = [codec.decode_first_writes(part, OPERATIONS_SHOWN) for part in encoded[:TRANSACTIONS_SHOWN]]
     except codec.MalformedObject:
         return EntryContents()
-    operations = [operation for transaction, _ in decoded for operation in transaction.operations]
+    operations = [*transaction.operations for transaction, _ in decoded]
     changes = tuple(filter(None, map(key_change, operations)))
     is_decoded = len(decoded) == len(encoded) and not any(omitted_count for _, omitted_count in decoded)
     has_own_condition = any(change.expected is not None for change in changes)

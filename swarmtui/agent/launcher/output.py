@@ -121,7 +121,7 @@ class OutputRecorder:
         *whole_lines, rest = (self._unfinished_lines[name] + data).split(b"\n")
         if self.is_terminal:
             whole_lines = [line.removesuffix(b"\r") for line in whole_lines]
-        lines = [piece for line in whole_lines for piece in _split_long_line(line)]
+        lines = [*_split_long_line(line) for line in whole_lines]
         rest_pieces = _split_long_line(rest)
         full_pieces = rest_pieces[:-1]
         self._unfinished_lines[name] = rest_pieces[-1][0]

@@ -65,7 +65,7 @@ class TaskListeners:
                 bound = list(loopback.ADDRESSES)
             if bound:
                 self._last_listener = pid
-                return {address for bound_address in bound for address in loopback.addresses_to_dial(bound_address)}
+                return {*loopback.addresses_to_dial(bound_address) for bound_address in bound}
         return set()
 
 

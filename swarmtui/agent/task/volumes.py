@@ -57,8 +57,8 @@ def _volumes_by_variable(own_names: Iterable[str], existing: Iterable[str]) -> d
 def _volume_references(container: ContainerSpec) -> tuple[set[str], set[str]]:
     """Return the names of the volumes that a spec uses, and the NAME of each $SWARMTUI_VOLUME_NAME in it."""
     texts = (*container.args, *container.env, container.dir)
-    names = {mount.source for mount in container.mounts} | {name for text in texts for name in volumes_in(text)}
-    return names, {suffix for text in texts for suffix in _VARIABLE.findall(text)}
+    names = {mount.source for mount in container.mounts} | {*volumes_in(text) for text in texts}
+    return names, {*_VARIABLE.findall(text) for text in texts}
 
 
 def writable_volumes(container: ContainerSpec) -> tuple[WritableVolume, ...]:

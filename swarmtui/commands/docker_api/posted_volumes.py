@@ -80,7 +80,7 @@ async def with_chosen_volumes(
     manifest = context.cluster.manifest
     old_mounts = stored.task_template.container_spec.mounts if stored else ()
     templates = (service.spec.task_template for service in services)
-    all_mounts = [mount for template in templates if template.is_container for mount in template.container_spec.mounts]
+    all_mounts = [*template.container_spec.mounts for template in templates if template.is_container]
     mounts = list(task.container_spec.mounts)
     warnings = []
     for index, mount in enumerate(mounts):

@@ -85,7 +85,7 @@ def _with_required_variables(context: Context, selection: Selection) -> Context:
 
 def _unset_variables(context: Context, selection: Selection) -> list[str]:
     texts = read_project_texts(resolve_project(context, selection))
-    required = [name for file in texts.files for name in _REQUIRED_VARIABLE.findall(file.text)]
+    required = [*_REQUIRED_VARIABLE.findall(file.text) for file in texts.files]
     return [name for name in required if not texts.surroundings.environment.get(name)]
 
 
@@ -106,7 +106,7 @@ def _may_name_another_project(context: Context, selection: Selection) -> bool:
 def rules_of_services(services: Mapping[str, ServiceSpec], directory: Path) -> Rules:
     """Return the volumes that these services use, as rules. `directory` is the cluster's `.swarmtui/`."""
     templates = [service.task_template for service in services.values()]
-    mounts = [mount for template in templates if template.is_container for mount in template.container_spec.mounts]
+    mounts = [*template.container_spec.mounts for template in templates if template.is_container]
     volumes = [mount for mount in mounts if mount.type is MountType.VOLUME and mount.source]
     existing_volumes = [path.name for path in volume_directories(directory)]
     processes = (template.container_spec for template in templates if not template.is_container)

@@ -81,11 +81,11 @@ async def read_records(context: Context, directory: Path) -> Sequence[object] | 
         try:
             if machine.find_copy_source(directory) is not None or not machine.is_running(directory):
                 tables = machine.read_backup(directory).state.tables
-                return [record for name in TABLES for record in tables.get(name, {}).values()]
+                return [*tables.get(name, {}).values() for name in TABLES]
             async with machine.connect(directory) as cluster:
                 answers = [await read_consistent(cluster.records, name) for name in TABLES]
             if not any(answer.refused for answer in answers):
-                return [record for answer in answers for record in answer.records]
+                return [*answer.records for answer in answers]
         except ExpectedError:
             pass
     return None

@@ -62,7 +62,7 @@ def _requested_names(file: ClusterFile, arguments: Arguments) -> list[str] | Non
     if arguments.get_flag("services"):
         return [name for name in file.services if name not in file.jobs]
     if arguments.get_flag("images"):
-        return sorted({image for container in containers for image in images_of(container)})
+        return sorted({*images_of(container) for container in containers})
     if arguments.get_flag("profiles"):
         return sorted(file.service_profiles)
     return sorted(volumes - {""}) if arguments.get_flag("volumes") else None

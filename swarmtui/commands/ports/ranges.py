@@ -146,7 +146,7 @@ def _with_published_port(port: PortConfig, number: int) -> PortConfig:
 
 
 def _ports_of_specs(specs: Iterable[ServiceSpec]) -> list[PortConfig]:
-    return [port for spec in specs for port in spec.endpoint_spec.ports]
+    return [*spec.endpoint_spec.ports for spec in specs]
 
 
 def _port_key(port: PortConfig) -> tuple[int, str]:

@@ -29,7 +29,7 @@ def find_supplied_values(context: Context, services: Iterable[Service]) -> dict[
     directory = context.cluster.directory
     from_files = _read_sources(context)
     recorded = (service for service in services if from_files is None or stack_of(service.spec.labels))
-    sources = [source for service in recorded for source in recorded_sources(directory, service).values()]
+    sources = [*recorded_sources(directory, service).values() for service in recorded]
     return {(source.kind, source.name.lower()): source for source in (*sources, *(from_files or ()))}
 
 

@@ -70,7 +70,7 @@ class Readings:
 
     async def _manager_reports(self, cluster: Cluster) -> list[NodeReport]:
         """Return the reports of the managers that respond. A paused one is not asked, as every page would wait."""
-        paused = {name for fault in self.faults if fault.kind == FaultKind.PAUSE for name in fault.nodes}
+        paused = {*fault.nodes for fault in self.faults if fault.kind == FaultKind.PAUSE}
         reports = []
 
         async def ask(name: str) -> None:

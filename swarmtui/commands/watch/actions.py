@@ -107,7 +107,7 @@ async def watch_files(
         if name in containers and (are_copied or build is None):
             for rule in rules[name]:
                 await sync_files(name, files_by_rule[rule], rule)
-        if files := sort_paths({path for rule in restarting_rules for path in files_by_rule[rule]}):
+        if files := sort_paths({*files_by_rule[rule] for rule in restarting_rules}):
             state.failed_versions.pop(name, None)
             report = EditReport(context, on_edit, name, files, base)
             if not await _rebuild_and_restart(context, name, report, base, build, are_copied, reports):
@@ -161,7 +161,7 @@ async def _watch_rule_paths(
         current = read_rules()
         return lambda directory: any(files.may_match_below(directory) for files in current)
 
-    paths = sorted({path for files in read_rules() for path in files.paths})
+    paths = sorted({*files.paths for files in read_rules()})
     await follow_changes(paths, on_changes, load_filter, on_started)
 
 

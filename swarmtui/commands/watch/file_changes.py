@@ -98,17 +98,17 @@ class _Watcher:
         batch = await anext(self._events)
         events = {(change, self._real_path(Path(path))) for change, path in batch}
         paths = {path for _, path in events}
-        changed = {name for path in self._unreported - paths for name in self._handle_lost_event(path)}
+        changed = {*self._handle_lost_event(path) for path in self._unreported - paths}
         temporary = await self._find_temporary(events)
         events = {(change, path) for change, path in events if path not in temporary}
         self._unreported = await self._find_unreported(paths)
-        changed |= {name for change, path in events for name in self._handle_event(change, path)}
+        changed |= {*self._handle_event(change, path) for change, path in events}
         self.needs_scan |= resolve_roots(self.watched.roots) != self.watched.roots
         return changed
 
     async def read_last(self) -> set[Path]:
         """Return the last batch, with the changes that `read` would leave for the next one."""
-        return await self.read() | {name for path in self._unreported for name in self._handle_lost_event(path)}
+        return await self.read() | {*self._handle_lost_event(path) for path in self._unreported}
 
     async def _find_temporary(self, events: set[tuple[Change, Path]]) -> set[Path]:
         """Return the paths that came and went within the batch, like the file through which an editor saves."""

@@ -58,7 +58,7 @@ class BoxRow:
 
 def legend(rows: Sequence[BoxRow]) -> list[Span]:
     """Explain committed and uncommitted entries. The sample boxes use the highest term."""
-    term = _highest_term([box for row in rows for box in row.boxes])
+    term = _highest_term([*row.boxes for row in rows])
     return [(f" [{term}] term {term}, committed ", "quiet"), (f" ({term}) uncommitted ", "quiet")]
 
 
@@ -67,7 +67,7 @@ def legend_of_signs(indexes: Sequence[int], rows: Sequence[BoxRow]) -> list[Span
 
     The symbol for a missing entry is always explained, because it comes and goes with every write.
     """
-    boxes = [box for row in rows for box in row.boxes]
+    boxes = [*row.boxes for row in rows]
     shown = {EntryState.MISSING, *(box.entry for box in boxes)}
     texts = [f"{SIGNS[entry][0]} {meaning}" for entry, meaning in MEANINGS.items() if entry in shown]
     if conflicting := [box for box in boxes if box.entry is EntryState.CONFLICTING]:

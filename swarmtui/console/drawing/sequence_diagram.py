@@ -55,7 +55,7 @@ class Lifelines:
 
 def legend(exchanges: Iterable[Exchange]) -> list[str]:
     """Explain the kinds of arrows that are not solid."""
-    drawn = {delivery for exchange in exchanges for delivery in exchange.deliveries}
+    drawn = {*exchange.deliveries for exchange in exchanges}
     return [meaning for delivery, meaning in MEANINGS.items() if delivery in drawn]
 
 

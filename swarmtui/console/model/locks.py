@@ -105,7 +105,7 @@ class LockTable:
             return
         self.index = change.index
         if parts[0].reset:
-            self._reset([record for part in parts for record in _keys_in(part)], now)
+            self._reset([*_keys_in(part) for part in parts], now)
             return
         for part in parts:
             for record in _keys_in(part):

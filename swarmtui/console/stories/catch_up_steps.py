@@ -29,7 +29,7 @@ def caught_up_after(faults: Sequence[Event], reports: Reports) -> list[CaughtUp]
     since = faults[0].time - REPORT_DELAY_S
     until = next_command_time(faults, reports.events)
     banners = filter(None, (*reports.snapshot.earlier_banners, reports.snapshot.banner))
-    managers = {manager for banner in banners if since < banner.since < until for manager in banner.caught_up}
+    managers = {*banner.caught_up for banner in banners if since < banner.since < until}
     return sorted(managers, key=lambda manager: (manager.time, manager.node))
 
 

@@ -114,7 +114,7 @@ def began_with_closed_port(events: Iterable[Event]) -> bool:
 
 def participants(events: Sequence[Event]) -> list[str]:
     """Return the nodes that took part in an election, and the voters that its winner names."""
-    names = [name for _, row in election_exchanges(events) for name in row.participants]
+    names = [*row.participants for _, row in election_exchanges(events)]
     return natural_order([*names, *(name for event in events for name in voters_at_win(event))])
 
 
@@ -123,7 +123,7 @@ def election_exchanges(events: Sequence[Event], voters: Sequence[str] = ()) -> I
 
     `voters` are used if the election has no winner that names them.
     """
-    voters = [name for event in events for name in voters_at_win(event)] or voters
+    voters = [*voters_at_win(event) for event in events] or voters
     if not began_with_closed_port(events):
         events = [event for event in events if not notices_closed_port(event)]
     for item in _with_vote_answers(events):

@@ -100,7 +100,7 @@ def describe_faults(faults: Sequence[Event]) -> str:
     """Say what the faults or repairs of one command did. The nodes that it started are named together."""
     told = _without_replaced(faults)
     parts = [_describe_fault(event) for event in told if not _restarted_nodes(event)]
-    if restarted := {name for event in told for name in _restarted_nodes(event)}:
+    if restarted := {*_restarted_nodes(event) for event in told}:
         parts.append(_started_again(restarted))
     return ", ".join(parts)
 

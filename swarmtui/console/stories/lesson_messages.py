@@ -104,9 +104,9 @@ def _entry_rows(page: Messages, reports: Reports, room: int) -> list[Exchange]:
         return []
     steps = write_steps(entry, reports, [follower for follower, leader in page.replies if leader == entry.leader])
     steps = [step for step in steps if step.phase not in (Phase.WIN, Phase.NEW_TERM)]  # they are not about the entry
-    rows = [row for step in steps for row in step.exchanges]
+    rows = [*step.exchanges for step in steps]
     if len(rows) > room:
-        rows = [row for step in steps for row in step.exchanges[:1]]
+        rows = [*step.exchanges[:1] for step in steps]
     if not entry.is_committed and not entry.receivers:
         rows.insert(1, Exchange("no answer yet", f"to {APPEND_ENTRIES}", "warn"))
     return rows[:room]

@@ -76,7 +76,7 @@ class Outage:
 
     @property
     def faults(self) -> list[Event]:
-        return [fault for stage in (*self.stages, self.recovery) if stage is not None for fault in stage.faults]
+        return [*stage.faults for stage in (*self.stages, self.recovery) if stage is not None]
 
     @property
     def returned(self) -> frozenset[str]:

@@ -223,7 +223,7 @@ class Story:
 
     @property
     def participants(self) -> set[str]:
-        names = {name for step in self.steps for exchange in step.exchanges for name in exchange.participants}
+        names = {*exchange.participants for step in self.steps for exchange in step.exchanges}
         return names.union(*(step.scene.notes for step in self.steps))
 
 

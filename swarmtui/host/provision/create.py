@@ -328,7 +328,7 @@ def _choose_addresses(definition: ClusterFile) -> dict[str, str]:
     taken_ports |= {
         port.published_port for service in definition.services.values() for port in service.endpoint_spec.ports
     }
-    taken_ports |= {port for service in definition.services.values() for port in slot_ports(service)}
+    taken_ports |= {*slot_ports(service) for service in definition.services.values()}
     taken_ports |= remembered_ports()
     first, last = definition.task_ports
     for node in definition.nodes:

@@ -31,7 +31,7 @@ def credentials_of(task: Task, variables: Mapping[str, str]) -> set[str]:
     container = task.spec.container_spec
     programs = list(programs_of(container))
     pairs = [*variables.items(), *(pair for program in programs for pair in program.variables.items())]
-    found = {value for name, text in pairs for value in _credentials_in_variable(name, text)}
+    found = {*_credentials_in_variable(name, text) for name, text in pairs}
     found.update(value for program in programs for value in _credentials_in_command(program.words))
     names = [task.service_name, container.image, container.user, *programs[0].words[:1]]
     names += [value for name, value in pairs if name.endswith(("USER", "USERNAME"))]

@@ -129,7 +129,7 @@ def _recovers_at(slot: SlotAccount) -> float:
 
 def list_exits(slots: Iterable[SlotAccount]) -> list[TaskExit]:
     """Return the unrequested exits of the service's current version, oldest first."""
-    exits = [task_exit for slot in slots for task_exit in slot.exits]
+    exits = [*slot.exits for slot in slots]
     return sorted(exits, key=lambda task_exit: task_exit.at)
 
 

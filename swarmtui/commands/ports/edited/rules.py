@@ -96,6 +96,6 @@ def _advice_to_change(forgotten: Mapping[str, Sequence[str]], edited: EditedPort
 
 def _describe(settings_by_process: Mapping[str, Sequence[str]], port: int) -> str:
     processes = sorted(settings_by_process)
-    names = sorted({name for names in settings_by_process.values() for name in names})
+    names = sorted({*names for names in settings_by_process.values()})
     verb = "has" if len(processes) == 1 else "have"
     return f"{join_names(processes)} still {verb} {port} in {join_names(names)}"

@@ -129,7 +129,7 @@ class _Caller:
         self, spec: ServiceSpec, program: TaskProgram, settings: Sequence[Setting], container_ports: Collection[int]
     ) -> None:
         self._task = spec.task_template
-        self._names = {name for setting in settings for name in _NAME_WITHOUT_PORT.findall(setting.text.lower())}
+        self._names = {*_NAME_WITHOUT_PORT.findall(setting.text.lower()) for setting in settings}
         self._own_ports = _ports_inside_containers([spec])
         self._container_ports = container_ports
         # Such a program calls its own container, while the main one or a step may hand an address to clients.

@@ -44,7 +44,7 @@ def with_free_ports(
         raise CommandFailed(f"{problem}; to give it free ports, first run: swarmtui down")
 
     reservations.avoid({*declared_ports(services), *fixed_ports(services)})
-    reservations.avoid({number for numbers in earlier.numbers.values() for number in numbers})
+    reservations.avoid({*numbers for numbers in earlier.numbers.values()})
     kept_numbers = {key: numbers for key, numbers in earlier.numbers.items() if key not in lost_keys}
     table = choose_table(services, reservations.reserve_range, kept_numbers)
     # An orphan may still run, and a service of the file that cannot be read may have been started before.

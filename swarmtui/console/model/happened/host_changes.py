@@ -109,7 +109,7 @@ class HostChanges:
 
     def from_report(self, report: HostReport, now: float) -> list[HostChange]:
         """Return the changes since the last report, oldest first, or none once events have begun to arrive."""
-        faulted = {name for fault in report.faults if traits_of(fault.kind).is_power for name in fault.nodes}
+        faulted = {*fault.nodes for fault in report.faults if traits_of(fault.kind).is_power}
         for node in report.nodes:
             awaits_first_start = node.power is Power.STOPPED and node.name not in faulted
             if node.name not in self._powers and not awaits_first_start:

@@ -63,7 +63,7 @@ def list_items(
     else:
         faults = [fault for fault in snapshot.faults if traits_of(fault.kind).is_harmful]
         if banner is not None:  # without one, each fault that lasts has a row
-            reported = {fault_id for listed in (banner, *earlier) for fault_id in listed.faults}
+            reported = {*listed.faults for listed in (banner, *earlier)}
             faults = [fault for fault in faults if _needs_row(fault, reported)]
         if banner is not None and _has_fault_row(banner, snapshot):
             banner = None

@@ -26,7 +26,7 @@ FATE_INKS = {Delivery.UNKNOWN: "quiet", Delivery.LOST: "error"}
 
 
 def lifelines_below(sides: Sequence[Sequence[NodeRow]], cards: Mapping[str, Region], width: int) -> Lifelines:
-    nodes = [node for side in sides for node in side]
+    nodes = [*side for side in sides]
     columns = {node.name: cards[node.name].x + cards[node.name].width // 2 for node in nodes}
     walls = [(cards[left[-1].name].right + cards[right[0].name].x) // 2 for left, right in pairwise(sides)]
     silent = [node.name for node in nodes if not node.condition.is_responding]
@@ -102,7 +102,7 @@ def _hint(view: View, key_hint: KeyHints) -> tuple[str, str]:
 
 
 def _legend(exchanges: Iterable[Exchange], width: int) -> Line:
-    arrows = [arrow for exchange in exchanges for arrow in exchange.arrows]
+    arrows = [*exchange.arrows for exchange in exchanges]
     deliveries = {arrow.delivery for arrow in arrows}
     items: list[list[Span]] = [[("● sender", "quiet")], [("─▶ arrived", "quiet")]]
     if any(arrow.progress < 1 for arrow in arrows):

@@ -37,7 +37,7 @@ def draw_cards(
     band: ChipBand,
 ) -> DrawnStrip:
     """Draw a card for each node in `sides`, and the other nodes on a line. `waiting` are the waiting tasks' rows."""
-    nodes = [node for side in sides for node in side]
+    nodes = [*side for side in sides]
     names = [node.name for node in nodes]
 
     # Place the cards, and the tasks on and above them.

@@ -321,7 +321,7 @@ class ServiceList(ListPane):
             spans.insert(0, (f" ✗ {failing} more ", "bad"))
         swarm = self.view.snapshot.swarm if self.view is not None else None
         if swarm is not None and swarm.usage_gaps:
-            nodes = [node for gap in swarm.usage_gaps for node in gap.nodes]
+            nodes = [*gap.nodes for gap in swarm.usage_gaps]
             spans.insert(0, (f" not measured: {_name_nodes(nodes)} ", "quiet"))
         return spans
 

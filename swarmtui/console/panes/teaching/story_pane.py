@@ -126,7 +126,7 @@ def _chip_band(story: Story, card_count: int, width: int, height: int) -> ChipBa
 def _cards_and_lanes(
     frame: StoryFrame, snapshot: ClusterSnapshot, sides: Sequence[Sequence[NodeRow]], width: int, height: int
 ) -> list[Line]:
-    nodes = [node for side in sides for node in side]
+    nodes = [*side for side in sides]
     has_transcript = width - TRANSCRIPT_WIDTH >= ROOMY_LANE_WIDTH * len(nodes)
     if has_transcript:
         width -= TRANSCRIPT_WIDTH
@@ -211,7 +211,7 @@ def _scrolled(blocks: Sequence[list[Line]], position: int, empty: Line, height: 
     shown = [[*gap, *block] for block in blocks[: position + 1]]
     while len(shown) > 1 and sum(map(len, shown)) > height:
         del shown[0]
-    lines = [line for block in shown for line in block]
+    lines = [*block for block in shown]
     return [*lines, *[empty] * height][: max(0, height)]
 
 
