@@ -45,7 +45,7 @@ class IndexedCommand(NamedTuple):
     risk: str = "read"
     undo: str = ""
     examples: tuple[str, ...] = ()
-    foreign: Mapping[str, str] = {}
+    foreign: Mapping[str, str] = frozendict()
 
     @property
     def words(self) -> str:

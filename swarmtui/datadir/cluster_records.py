@@ -45,7 +45,7 @@ class ClusterRecord:
     engines: tuple[str, ...] = ()  # the addresses of the engines that may hold its volumes
     image_engines: tuple[str, ...] = ()  # the addresses of the engines that hold tags for its pinned images
     kept: tuple[str, ...] = ()  # the names of the volumes that `down --volumes` spares
-    adopted: Mapping[str, str] = {}  # as `adopted_volumes` returns them
+    adopted: Mapping[str, str] = frozendict()  # as `adopted_volumes` returns them
 
     @property
     def directory(self) -> Path:

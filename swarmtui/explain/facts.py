@@ -37,7 +37,7 @@ class Facts:
     now: float
     records: Sequence[Record] = ()
     events: Sequence[Event] = ()
-    raft_states: Mapping[str, ReportedRaftState] = {}
+    raft_states: Mapping[str, ReportedRaftState] = frozendict()
     voters: Sequence[str] = ()  # the names of the voting managers
     leader: str = ""
     pace: float = 1.0  # factor by which slow motion stretches every timer

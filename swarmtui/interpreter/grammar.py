@@ -73,11 +73,11 @@ class Parsed(NamedTuple):
     """A parsed command line. If `help` is set, it is printed and nothing runs. `name` is empty without a command."""
 
     name: tuple[str, ...] = ()
-    values: Mapping[str, Any] = {}  # the command's options and arguments, by parameter name
+    values: Mapping[str, Any] = frozendict()  # the command's options and arguments, by parameter name
     cluster: str | None = None  # the value of --cluster
     format: Format = Format()
     help: str | None = None
-    project: Mapping[str, Any] = {}  # the project options before the command
+    project: Mapping[str, Any] = frozendict()  # the project options before the command
     is_plain: bool = False  # no colours and no cursor movement
     style_options: frozenset[str] = frozenset()  # which of `ansi` and `progress` were given, and so override a variable
     docker: str = ""  # the name of a Docker context

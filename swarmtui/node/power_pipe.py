@@ -29,7 +29,7 @@ class Handover:
     """A node's startup data: link faults, the local managers' addresses by node ID, and the slow-motion setting."""
 
     faults: tuple[LinkFault, ...] = ()
-    managers: Mapping[str, str] = {}
+    managers: Mapping[str, str] = frozendict()
     stretch: Stretch = Stretch()
 
 

@@ -57,7 +57,9 @@ def read_raw_env_file(text: str, shell: Mapping[str, str]) -> EnvFile:
     return EnvFile(variables, tuple(faults[:FAULTS_MAX]))
 
 
-def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Mapping[str, str] = {}) -> EnvFile:
+def read_env_file(
+    text: str, shell: Mapping[str, str] | None = None, earlier: Mapping[str, str] = frozendict()
+) -> EnvFile:
     """Parse an env file. References resolve in `shell` first, then in the lines above, then in `earlier` files."""
     variables: dict[str, str] = {}
     environment = ChainMap(dict(shell or {}), variables, dict(earlier))

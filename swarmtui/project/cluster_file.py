@@ -95,17 +95,21 @@ class ClusterFile:
     has_explicit_nodes: bool = True  # whether nodes were given, by name or by count; if not, the defaults apply
     inactive_services: tuple[str, ...] = ()  # defined but not selected, such as those of an inactive profile
     disabled_services: tuple[str, ...] = ()  # those of them whose profiles are inactive
-    jobs: Mapping[str, Job] = {}  # the services, also inactive ones, that the file has under `jobs`
-    job_errors: Mapping[str, str] = {}  # why a manual job cannot run, by its name; its spec is then incomplete
-    env_file_errors: Mapping[str, str] = {}  # the missing `env_file` of each service whose spec lacks its variables
-    builds: Mapping[str, Build] = {}  # images to build, by service
+    jobs: Mapping[str, Job] = frozendict()  # the services, also inactive ones, that the file has under `jobs`
+    job_errors: Mapping[str, str] = (
+        frozendict()
+    )  # why a manual job cannot run, by its name; its spec is then incomplete
+    env_file_errors: Mapping[str, str] = (
+        frozendict()
+    )  # the missing `env_file` of each service whose spec lacks its variables
+    builds: Mapping[str, Build] = frozendict()  # images to build, by service
     default_platform: str = ""  # DOCKER_DEFAULT_PLATFORM, which the services' specs already include
     ignores_orphans: bool = False  # whether COMPOSE_IGNORE_ORPHANS turns off the warning about them
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
     protected_volumes: frozenset[str] = frozenset()  # see `compose.volumes.protected_volumes`
-    volume_names: Mapping[str, str] = {}  # the `name` of each volume that has one, by its key
+    volume_names: Mapping[str, str] = frozendict()  # the `name` of each volume that has one, by its key
     allow_volumes: tuple[str, ...] = ()  # the volumes and directories that other runs of the project may share
-    tables: Mapping[str, Any] = attrs.field(default={}, eq=False, repr=False)  # the normalized input
+    tables: Mapping[str, Any] = attrs.field(default=frozendict(), eq=False, repr=False)  # the normalized input
     notes: tuple[str, ...] = ()
     compose_project: str = ""  # this field and the next three are documented in `Manifest`
     uses_compose_volumes: bool = False

@@ -29,7 +29,7 @@ class NodeDefinition:
     role: NodeRole
     address: str | None = None
     availability: Availability = Availability.ACTIVE
-    labels: Mapping[str, str] = {}
+    labels: Mapping[str, str] = frozendict()
     written: frozenset[str] = frozenset()
 
 

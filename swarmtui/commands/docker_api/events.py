@@ -135,7 +135,9 @@ def _event_attributes(record: Watched) -> Mapping[str, object]:
     return {}
 
 
-def _make_change(record: Watched, action: str, time: float, attributes: Mapping[str, str] = {}) -> ObjectEvent:
+def _make_change(
+    record: Watched, action: str, time: float, attributes: Mapping[str, str] = frozendict()
+) -> ObjectEvent:
     return ObjectEvent(record.TABLE, record.id, record.name, action, time, {"name": record.name, **attributes})
 
 

@@ -31,7 +31,7 @@ class HttpRequest:
 
     method: str
     path: str
-    query: Mapping[str, str] = {}
+    query: Mapping[str, str] = frozendict()
     body: bytes = attrs.field(default=b"", repr=False)
     name: str = ""
     target: str = ""

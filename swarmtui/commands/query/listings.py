@@ -179,7 +179,7 @@ def task_listing(
     row_format: RowFormat,
     *,
     resolve: bool = True,
-    reasons: Mapping[str, str] = {},
+    reasons: Mapping[str, str] = frozendict(),
     listeners: ListenersByTask = UNKNOWN_LISTENERS,
     unanswering_ids: Collection[str] = (),
 ) -> Listing:

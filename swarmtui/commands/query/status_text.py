@@ -29,7 +29,7 @@ def status_json(
     status: ClusterStatus,
     problems: Sequence[Problem],
     notes: Sequence[HealthNote] = (),
-    addresses: Mapping[str, Sequence[str]] = {},
+    addresses: Mapping[str, Sequence[str]] = frozendict(),
 ) -> dict[str, Any]:
     """Return the JSON object of `status`, whose fields scripts rely on. A healthy service's `trouble` is ""."""
     values: dict[str, Any] = attrs.asdict(status)
@@ -48,7 +48,7 @@ def format_status(
     faults: Sequence[ActiveFault] = (),
     *,
     notes: Sequence[HealthNote] = (),
-    addresses: Mapping[str, str] = {},
+    addresses: Mapping[str, str] = frozendict(),
     told_elsewhere: Collection[str] = (),
     is_local: bool = True,
 ) -> str:

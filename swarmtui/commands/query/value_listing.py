@@ -28,7 +28,7 @@ def value_listing(
     records: Iterable[Secret | Config],
     services: Sequence[Service],
     row_format: RowFormat,
-    drivers: Mapping[str, str] = {},
+    drivers: Mapping[str, str] = frozendict(),
 ) -> Listing:
     """List secrets or configs with the services that use them. `drivers` are those of a swarm's secrets, by ID."""
     columns = (

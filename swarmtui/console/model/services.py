@@ -282,9 +282,9 @@ def task_rows(
     node_names: Mapping[str, str],
     outages: Outages,
     paths: Mapping[str, str],
-    waits: Mapping[str, str] = {},
-    generations: Mapping[str, Generation] = {},
-    failures: Mapping[str, SlotFailure] = {},
+    waits: Mapping[str, str] = frozendict(),
+    generations: Mapping[str, Generation] = frozendict(),
+    failures: Mapping[str, SlotFailure] = frozendict(),
     listeners: ListenersByTask = UNKNOWN_LISTENERS,
 ) -> tuple[TaskRow, ...]:
     """Return rows for all current tasks and each slot's last few attempts, sorted by service, slot and newest first.

@@ -103,7 +103,7 @@ def _begin_move(
 class Rebalance:
     """The next steps of a rebalance, keyed by slot number. Once it is over, `end_reason` says why."""
 
-    steps: Mapping[int, SlotStep] = {}
+    steps: Mapping[int, SlotStep] = frozendict()
     end_reason: str = ""
 
     def merge_into(self, plan: UpdatePlan, slots: Slots) -> UpdatePlan:

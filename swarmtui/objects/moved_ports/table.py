@@ -47,7 +47,7 @@ class PortTable:
     They are consecutive, and only a Procfile's line has more than one.
     """
 
-    numbers: Mapping[str, tuple[int, ...]] = {}
+    numbers: Mapping[str, tuple[int, ...]] = frozendict()
     changes: tuple[MovedPort, ...] = ()
     cluster_id: str = ""
 

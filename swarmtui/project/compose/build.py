@@ -24,8 +24,8 @@ class Build:
     context: str
     dockerfile: str = ""
     target: str = ""
-    args: Mapping[str, str | None] = {}  # None: the value is in `variables`, to keep it off the command line
-    variables: Mapping[str, str] = {}  # the values of the variables that `args` and secrets refer to by name
+    args: Mapping[str, str | None] = frozendict()  # None: the value is in `variables`, to keep it off the command line
+    variables: Mapping[str, str] = frozendict()  # the values of the variables that `args` and secrets refer to by name
     dockerfile_inline: str = ""
     flags: tuple[BuildFlag, ...] = ()
     bases: tuple[str, ...] = ()  # services whose images are additional build contexts

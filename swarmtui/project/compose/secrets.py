@@ -42,7 +42,7 @@ class ValueSource:
     content: str | None = attrs.field(default=None, repr=False)  # inline content, or the variable's value if set
     external: bool = False
     is_named: bool = False
-    labels: Mapping[str, str] = {}
+    labels: Mapping[str, str] = frozendict()
 
 
 def read_sources(top: FileTable, environment: Mapping[str, str]) -> tuple[ValueSource, ...]:

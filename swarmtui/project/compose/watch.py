@@ -37,7 +37,7 @@ class WatchRule:
     command: tuple[str, ...] = ()  # run in the container after copying, for `sync+exec`
     initial_sync: bool = False
     exec_flags: tuple[str, ...] = ()  # flags of `docker exec` for `command`
-    exec_env: Mapping[str, str] = attrs.field(default={}, hash=False)
+    exec_env: Mapping[str, str] = attrs.field(default=frozendict(), hash=False)
 
 
 def watch_rules(tables: Mapping[str, Any]) -> dict[str, tuple[WatchRule, ...]]:

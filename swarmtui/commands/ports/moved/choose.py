@@ -35,7 +35,7 @@ class MovablePort(Struct, frozen=True):
 def choose_table(
     services: Collection[ServiceSpec],
     reserve: Reserver,
-    earlier: Mapping[str, tuple[int, ...]] = {},
+    earlier: Mapping[str, tuple[int, ...]] = frozendict(),
     *,
     free_ports: bool = True,
 ) -> PortTable:
