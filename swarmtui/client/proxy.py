@@ -20,7 +20,7 @@ from swarmtui.client.streams import Stream
 from swarmtui.client.trio_thread import TrioJob, TrioThread
 
 PARTS = ("kv", "services", "nodes", "tasks", "secrets", "configs", "host")  # attributes that are proxied too
-END = object()  # marks the end of a stream
+END = sentinel("END")  # marks the end of a stream
 
 
 class Bridge(Protocol):

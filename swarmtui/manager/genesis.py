@@ -3,6 +3,8 @@
 Once the Cluster record exists the manifest is ignored, so a node that is removed later stays removed.
 """
 
+from itertools import batched
+
 from swarmtui.objects.manifest import Manifest, node_record
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Transaction
 from swarmtui.objects.records import Cluster, Node
@@ -19,8 +21,7 @@ def genesis(store: Store, manifest: Manifest) -> list[Transaction]:
     new_entries = (entry for entry in manifest.nodes if store.get(Node, entry.id) is None)
     operations: list[Operation] = [Create(node_record(entry)) for entry in new_entries]
     operations.append(Create(cluster_record(manifest)))
-    starts = range(0, len(operations), OPERATIONS_MAX)
-    return [Transaction(operations=tuple(operations[first : first + OPERATIONS_MAX])) for first in starts]
+    return [Transaction(batch) for batch in batched(operations, OPERATIONS_MAX, strict=False)]
 
 
 def cluster_record(manifest: Manifest) -> Cluster:

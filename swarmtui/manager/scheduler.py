@@ -9,6 +9,7 @@ A pending task that is told to stop has no agent to report that, so the schedule
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import batched
 from typing import ClassVar
 
 import attrs
@@ -128,8 +129,8 @@ class Scheduler(ControlLoop):
             placed.append((task, usage))
 
         choose_nodes(len(group), sample, nodes, moment.now, put)
-        starts = range(0, len(placed), TASKS_PER_DECISION)
-        decisions = [self._assign(placed[first : first + TASKS_PER_DECISION], moment, task_counts) for first in starts]
+        batches = batched(placed, TASKS_PER_DECISION, strict=False)
+        decisions = [self._assign(batch, moment, task_counts) for batch in batches]
         unplaced = group[len(placed) :]
         if unplaced:
             failed_filters = (first_failed_filter(usage, sample) for usage in nodes)
@@ -233,8 +234,7 @@ class Scheduler(ControlLoop):
 
 def _set_statuses(tasks: Sequence[Task], status_of: Callable[[Task], TaskStatus]) -> list[Decision]:
     decisions = []
-    for first in range(0, len(tasks), TASKS_PER_DECISION):
-        batch = tasks[first : first + TASKS_PER_DECISION]
+    for batch in batched(tasks, TASKS_PER_DECISION, strict=False):
         operations = tuple(Advance(task.id, status=status_of(task)) for task in batch)
         decisions.append(Decision(tuple(task.id for task in batch), operations))
     return decisions

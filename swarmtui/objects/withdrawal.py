@@ -1,6 +1,7 @@
 """Ends tasks that have not started, so that the leader replaces them."""
 
 from collections.abc import Sequence
+from itertools import batched
 
 from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Transaction
 from swarmtui.objects.records import Task, TaskStatus
@@ -14,6 +15,5 @@ def transactions_to_withdraw(tasks: Sequence[Task], wall: float) -> list[Transac
     under any restart policy, and does not count as an attempt.
     """
     status = TaskStatus(TaskState.SHUTDOWN, wall, "shutdown", cause=TaskCause.WITHDRAWN.value)
-    operations = tuple(Advance(task.id, status=status) for task in tasks)
-    starts = range(0, len(operations), OPERATIONS_MAX)
-    return [Transaction(operations[start : start + OPERATIONS_MAX]) for start in starts]
+    operations = (Advance(task.id, status=status) for task in tasks)
+    return [Transaction(batch) for batch in batched(operations, OPERATIONS_MAX, strict=False)]

@@ -15,7 +15,7 @@ from typing import Any
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.suggestions import did_you_mean
 
-MISSING: Any = object()
+MISSING: Any = sentinel("MISSING")
 NESTING_MAX = 50  # depth of tables and lists in a file
 DIGITS_MAX = 300  # Python cannot convert much longer numbers to a float or a string
 SHOWN_LENGTH_MAX = 100  # characters of a value in an error message

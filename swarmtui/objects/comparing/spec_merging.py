@@ -12,7 +12,7 @@ from swarmtui.objects.comparing.spec_changes import KEYED_FIELDS, entries_by_key
 from swarmtui.objects.image_label import with_image_label, without_image_label
 from swarmtui.objects.specs import ServiceSpec
 
-_MISSING = object()  # marks an entry that one side lacks
+_MISSING = sentinel("_MISSING")  # marks an entry that one side lacks
 
 
 def merge_specs(base: ServiceSpec, file: ServiceSpec, by_hand: ServiceSpec) -> tuple[ServiceSpec, tuple[str, ...]]:
