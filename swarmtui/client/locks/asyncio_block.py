@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any, cast
 from weakref import WeakSet
 
-from swarmtui.client.locks.handled_errors import error_chain, handled_errors
+from swarmtui.client.locks.handled_errors import handled_errors
 
 
 class CancellableBlock:
@@ -22,7 +22,6 @@ class CancellableBlock:
         self._loop = task.get_loop()
         self._message = f"the lock of block {id(self):#x} was lost"
         self._cancel_count_at_start = task.cancelling()
-        self._cancel_count_at_loss = 0
         self._is_running = False
         self._was_interrupted = False
         self._other_tasks: set[asyncio.Task[Any]] = set()  # those that existed when it was interrupted
@@ -35,7 +34,6 @@ class CancellableBlock:
             self._loop.call_soon_threadsafe(self._cancel)
 
     def _cancel(self) -> None:
-        self._cancel_count_at_loss = self._task.cancelling()
         if not self._is_running or not self._task.cancel(self._message):
             return
         self._was_interrupted = True
@@ -100,11 +98,7 @@ class CancellableBlock:
         cancel_count = self._task.uncancel()
         if not isinstance(error, asyncio.CancelledError):
             return False
-        if cancel_count <= self._cancel_count_at_start:
-            return True
-        # Before Python 3.13, a `TaskGroup` that has failed leaves the count raised, so ask the exceptions.
-        cancellations = (member for member in error_chain(error) if isinstance(member, asyncio.CancelledError))
-        return cancel_count <= self._cancel_count_at_loss and all(map(self._is_own, cancellations))
+        return cancel_count <= self._cancel_count_at_start
 
     def _remove_task_factories(self) -> None:
         """Remove the factories of ended blocks. Several locks can be lost at once, and end in any order."""
