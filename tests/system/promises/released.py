@@ -125,6 +125,6 @@ def assert_has_the_stored_state(real: RealCluster) -> None:
     assert real.run("kv", "ls", "--format", "json").json == expected(real, "keys.jsonl")
     for before in expected(real, "services.json"):
         (now,) = json.loads(real.run("service", "inspect", before["Spec"]["Name"]).stdout)
-        if before["Spec"]["Name"] in ("paused", "mail", "seed"):  # `up` restarts these
+        if before["Spec"]["Name"] in ("paused", "mail", "seed", "report"):  # `up` restarts these
             now["Spec"]["TaskTemplate"]["ForceUpdate"] = before["Spec"]["TaskTemplate"]["ForceUpdate"]
         assert (now["ID"], now["Spec"]) == (before["ID"], before["Spec"])
