@@ -29,7 +29,8 @@ class SwarmChange:
     """A change to the service or node at the API path `path`.
 
     `seen` is the object's unredacted JSON as it was read. `values` has the new value of each field to change, or None
-    to remove the field. With `is_rollback`, the change is a return to the previous spec.
+    to remove the field. With `is_rollback`, the change is a return to the previous spec. If it also has `values`, they
+    apply to that spec, and Docker gets the result as an ordinary update.
     """
 
     path: str
@@ -51,7 +52,10 @@ class SwarmChange:
     @property
     def new_spec(self) -> Mapping[str, Any]:
         """The unredacted spec after the change."""
-        return dict(self.seen["PreviousSpec"]) if self.is_rollback else _patch_spec(self.seen["Spec"], self.values)
+        return self.applied_to(self.seen)
+
+    def applied_to(self, current: Mapping[str, Any]) -> dict[str, Any]:
+        return _patch_spec(current["PreviousSpec" if self.is_rollback else "Spec"], self.values)
 
     def describe(self) -> list[str]:
         """Return a line for each field that changes. Environment values are left out."""
@@ -80,10 +84,12 @@ async def apply_change(swarm: DockerSwarm, change: SwarmChange) -> list[str]:
     current = change.seen
     for _ in range(ATTEMPTS_MAX):
         query = {"version": str(current["Version"]["Index"])}
-        if change.is_rollback:
+        if change.is_rollback and change.values:
+            query["registryAuthFrom"] = "previous-spec"
+        elif change.is_rollback:
             query["rollback"] = "previous"
         try:
-            answer = await swarm.post(f"{change.path}/update", query, _patch_spec(current["Spec"], change.values))
+            answer = await swarm.post(f"{change.path}/update", query, change.applied_to(current))
         except SwarmRefused as error:
             if OUT_OF_SEQUENCE not in str(error):
                 raise

@@ -1,6 +1,7 @@
-"""Asks the engines of the named contexts about their volumes. A swarm's managers know nothing about them."""
+"""Asks the engines of the named contexts about their volumes and images. A swarm's managers know nothing about them."""
 
-from collections.abc import Collection, Mapping
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 
 import trio
@@ -10,6 +11,7 @@ from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.engine import SwarmEngine
 from swarmtui.docker_swarm.errors import NoSwarmLeader, NotAManager, SwarmError
 from swarmtui.docker_swarm.fields import JsonFields
+from swarmtui.objects.records import Task
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 ANSWER_LIMIT_S = 5.0
@@ -22,9 +24,18 @@ class VolumeCopy(Struct, frozen=True):
     options: Mapping[str, str] = {}
 
     @property
+    def bound_directory(self) -> str:
+        """The node's directory, if the volume is only a name for one."""
+        is_bind = not {"bind", "rbind"}.isdisjoint(self.options.get("o", "").split(","))
+        return self.options.get("device", "") if is_bind else ""
+
+    @property
     def is_local(self) -> bool:
-        """Whether its data is on that node only. Another driver, or any option, may share it."""
-        return self.driver == "local" and not self.options
+        """Whether its data is on that node's own disks. Another driver or a network file system may share it."""
+        if self.driver != "local" or self.options.get("type") == "tmpfs":
+            return False
+        device = self.options.get("device", "")
+        return not device or device.startswith("/dev/") or bool(self.bound_directory)
 
 
 NodeVolumes = Mapping[str, Mapping[str, VolumeCopy]]
@@ -52,4 +63,25 @@ async def read_node_volumes(swarm: DockerSwarm, names: Collection[str]) -> NodeV
             async with open_unwrapping_nursery() as nursery:
                 for engine in swarm.engines:
                     nursery.start_soon(ask, engine)
+    return found
+
+
+async def read_image_volumes(swarm: DockerSwarm, tasks: Iterable[Task]) -> dict[str, list[str]]:
+    """Return the paths that the tasks' images declare with VOLUME, for each image that a context's node has."""
+    node_ids = defaultdict(set)
+    for task in tasks:
+        node_ids[task.spec.container_spec.image].add(task.node_id)
+    found: dict[str, list[str]] = {}
+
+    async def ask(image: str) -> None:
+        engines = (engine for engine in swarm.engines if engine.info.node_id in {*node_ids[image], swarm.node_id})
+        # The task's own node comes first, because the manager may have another image with that tag.
+        for engine in sorted(engines, key=lambda engine: engine.info.node_id not in node_ids[image]):
+            with trio.move_on_after(ANSWER_LIMIT_S), suppress(SwarmError):
+                details = JsonFields(await engine.request_json("GET", f"/images/{image}/json"))
+                found[image] = list(details["Config"]["Volumes"].json)
+                return
+
+    for image in node_ids:
+        await ask(image)
     return found

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.swarm_rollback import RollbackOutlook, RollbackVerdict, judge_rollback
+from swarmtui.health.swarm_volumes import explain_wait_for_volume
 from swarmtui.health.troubles import Trouble, TroubleKind, needs_forced_retry, waits_for_node
 from swarmtui.objects.migrations import is_migration
 from swarmtui.objects.records import Node, Service, Task
@@ -30,6 +31,8 @@ def with_swarm_advice(
 ) -> Trouble:
     """Return the trouble with a next step that suits a swarm."""
     name = service.name
+    if trouble.kind is TroubleKind.STUCK and (waiting := explain_wait_for_volume(trouble, service, nodes)):
+        return waiting
     if trouble.kind is TroubleKind.FAILED and convergence.failures and not list_exits(convergence.accounts):
         caution = _lost_run_caution(convergence) if is_migration(service) else ""
         return replace(trouble, see=f"its restart policy is no; {caution}use: swarmtui restart {name}")

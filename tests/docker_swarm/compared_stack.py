@@ -11,6 +11,7 @@ import pytest
 from swarmtui.commands.docker_swarm.deploy.secrets import DIGEST_LABEL
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.objects.stacks import STACK_LABEL
+from swarmtui.objects.volume_pins import without_pins
 from tests.commands.docker_swarm.shell import Shell
 from tests.docker_swarm.real_swarm import wait_until
 
@@ -57,13 +58,16 @@ class Stack:
         return [one for one in listing if (one.get("Spec", one)["Labels"] or {}).get(STACK_LABEL) == "app"]
 
     def stored(self):
-        """Return each spec by `KIND NAME`, with names in place of IDs and without the digest of a value."""
+        """Return each spec by `KIND NAME`, with names in place of IDs, and without pins and the digest of a value."""
         specs, names = {}, {}
         for kind in KINDS:
             for one in self.objects(kind):
                 spec = one.get("Spec") or _network_spec(one)
                 specs[f"{kind} {spec['Name']}"], names[one.get("ID") or one["Id"]] = spec, spec["Name"]
                 spec["Labels"].pop(DIGEST_LABEL, None)
+                placement = spec.get("TaskTemplate", {}).get("Placement", {})
+                if constraints := without_pins(placement.pop("Constraints", ())):
+                    placement["Constraints"] = constraints
         return json.loads(re.sub(r"\b[a-z0-9]{25}\b", lambda id: names.get(id[0], id[0]), json.dumps(specs)))
 
     def remove(self):

@@ -13,6 +13,7 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import NodeState, TaskState
+from swarmtui.objects.volume_pins import pinned_keys
 from swarmtui.placement.filters import explain, first_failed_filter, is_available
 from swarmtui.placement.node_usage import cluster_usage, holds_reservations, is_active
 
@@ -24,6 +25,18 @@ def node_change_warnings(changed: Collection[Node], view: TargetView) -> Iterato
         in_use = _nodes_in_use(service, view)
         if unfit := [node.name for node in changed if node.id in in_use and not meets_placement(node, placement)]:
             yield f"this stops the tasks of {service.name} on {_join(unfit)}, because of its placement constraints"
+
+
+def describe_waits_for_volumes(drained: Collection[str], view: TargetView) -> Iterator[tuple[str, str]]:
+    """Yield the name of each service that only the drained nodes have the data for, and a line that says so."""
+    for service in view.services:
+        placement = service.spec.task_template.placement
+        keys = pinned_keys(placement.constraints)
+        homes = [node for node in view.nodes if keys and meets_placement(node, placement)]
+        is_running_there = not _nodes_in_use(service, view).isdisjoint(node.id for node in homes)
+        if is_running_there and not is_one_off(service) and all(node.name in drained for node in homes):
+            names = _join([node.name for node in homes])
+            yield service.name, f"{service.name} will be down and wait for {names}, which has its volume {_join(keys)}"
 
 
 def running_job_warnings(drained: Collection[str], view: TargetView) -> list[str]:
@@ -61,11 +74,12 @@ def no_room_warnings(drained: Collection[str], view: TargetView, already_named: 
     )
     drained_ids = {node.id for node in view.nodes if node.name in drained}
     replaced = (service for service in view.services if not is_one_off(service))
-    replicated_ids = {service.id for service in replaced if isinstance(service.mode, ReplicatedMode)}
+    replicated = {service.id: service for service in replaced if isinstance(service.mode, ReplicatedMode)}
     reasons: dict[str, list[str]] = defaultdict(list)
     for task in view.tasks:
-        if task.node_id not in drained_ids or task.service_id not in replicated_ids or not is_active(task):
+        if task.node_id not in drained_ids or task.service_id not in replicated or not is_active(task):
             continue
+        task = attrs.evolve(task, spec=replicated[task.service_id].spec.task_template)  # that of its replacement
         refusals = {usage: first_failed_filter(usage, task) for usage in remaining_usage.nodes.values()}
         if fitting := [usage for usage, refusal in refusals.items() if refusal is None]:
             chosen = min(fitting, key=lambda usage: (usage.active_task_count(task.service_id), usage.active))

@@ -11,6 +11,7 @@ import trio
 from swarmtui.commands.docker_swarm.confirmation import confirm
 from swarmtui.commands.docker_swarm.hazards import review_hazards
 from swarmtui.commands.docker_swarm.moves import (
+    describe_waits_for_volumes,
     no_room_warnings,
     node_change_warnings,
     running_job_warnings,
@@ -18,7 +19,7 @@ from swarmtui.commands.docker_swarm.moves import (
 )
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.docker_swarm.volumes.checks import find_node_hazards
+from swarmtui.commands.docker_swarm.volumes.node_changes import NodePins, pin_before_node_change
 from swarmtui.commands.docker_swarm.waiting import retry_through_outages, wait_until
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
@@ -148,16 +149,19 @@ async def _change_nodes(
                 f"the context {context.swarm.context} will stop working, because it points to a demoted node"
             )
         changed_nodes = [_node_after(changes[name], view) for name in names]
-        warnings += review_hazards(context, arguments, await find_node_hazards(context.swarm, changed_nodes))
+        pins = await pin_before_node_change(context.swarm, changed_nodes)
+        warnings += review_hazards(context, arguments, pins.findings.hazards)
+        warnings += pins.findings.warnings
         await confirm(
             context,
             arguments,
             f"{verb} {', '.join(names)}",
             details,
             warnings=warnings,
-            effects=partial(_describe_effects, values, changed_nodes),
+            effects=partial(_describe_effects, values, changed_nodes, pins),
             quorum_effect=partial(_describe_role_change, values, names),
         )
+        await pins.write(context)
 
     async def change_node(name: str) -> None:
         change = changes[name]
@@ -196,7 +200,9 @@ def _node_after(change: SwarmChange, view: TargetView) -> Node:
     return attrs.evolve(node, spec=attrs.evolve(spec, name=node.name), role=spec.role)
 
 
-def _describe_effects(values: Values, changed_nodes: Sequence[Node], view: TargetView) -> list[str]:
+def _describe_effects(values: Values, changed_nodes: Sequence[Node], pins: NodePins, view: TargetView) -> list[str]:
+    view = pins.applied_to(view)
+    changed_nodes = pins.pins.labelled(changed_nodes)
     names = [node.name for node in changed_nodes]
     _check_role_change(values, names, view)  # a manager may have failed during the prompt
     lines = []
@@ -215,10 +221,12 @@ def _describe_role_change(values: Values, names: Sequence[str], view: TargetView
 
 
 def _drain_effects(view: TargetView, names: Sequence[str]) -> list[str]:
+    waiting = dict(describe_waits_for_volumes(names, view))
+    view = attrs.evolve(view, services=tuple(service for service in view.services if service.name not in waiting))
     stranded = predict_drain(view, names)
     moved = sorted(set(predict_node_loss(view, names).last_replicas).difference(stranded.last_replicas))
     down = f"{', '.join(moved)} will be down until a task has started on another node" if moved else ""
-    return [stranded.text, down, *no_room_warnings(names, view, stranded.last_replicas)]
+    return [*waiting.values(), stranded.text, down, *no_room_warnings(names, view, stranded.last_replicas)]
 
 
 async def _wait_for_role(context: Context, change: SwarmChange, timeout_s: float) -> None:

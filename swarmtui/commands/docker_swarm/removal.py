@@ -1,6 +1,6 @@
 """`service rm` and `stack rm` on a Docker swarm."""
 
-from collections.abc import Awaitable, Callable, Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from functools import partial
 from http import HTTPStatus
 from typing import Any
@@ -8,6 +8,10 @@ from typing import Any
 import trio
 
 from swarmtui.commands.docker_swarm.confirmation import confirm
+from swarmtui.commands.docker_swarm.volumes.mounts import volumes_to_pin
+from swarmtui.commands.docker_swarm.volumes.pins import PinPlan, plan_pins
+from swarmtui.commands.docker_swarm.volumes.survey import survey_volumes
+from swarmtui.commands.docker_swarm.volumes.writing import write_labels
 from swarmtui.commands.docker_swarm.waiting import wait_until
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -21,6 +25,7 @@ from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.docker_swarm.records import read_task_state
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.one_off import ONE_OFF_STACK_LABEL
+from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import STACK_LABEL
 
 KINDS = ("service", "secret", "config", "network")  # in removal order; services go first, as they use the rest
@@ -34,7 +39,9 @@ async def remove_services(context: Context, arguments: Arguments) -> None:
     services = (await fetch(context, "service")).services
     targets = {word: find_service(word, services) for word in arguments.get_texts("services")}
     names = ", ".join(service.name for service in targets.values())
-    await confirm(context, arguments, f"remove {names}", warnings=[_removal_warning(names)])
+    pins = await _plan_labels(context, targets.values())
+    await confirm(context, arguments, f"remove {names}", warnings=[_removal_warning(names), *_describe_labels(pins)])
+    await write_labels(context, pins)
 
     async def remove(word: str) -> None:
         await context.swarm.delete(f"/services/{targets[word].id}")
@@ -50,12 +57,27 @@ async def remove_stacks(context: Context, arguments: Arguments) -> None:
     for contents in stacks.values():
         details += [f"{kind}s: {', '.join(ids)}" for kind, ids in contents.items() if ids]
     names = f"stack {', '.join(stacks)}"
-    await confirm(context, arguments, f"remove {names}", details, warnings=[_removal_warning(names)])
+    ids = {id for contents in stacks.values() for id in contents["service"].values()}
+    pins = await _plan_labels(context, (service for service in await context.swarm.services() if service.id in ids))
+    warnings = [_removal_warning(names), *_describe_labels(pins)]
+    await confirm(context, arguments, f"remove {names}", details, warnings=warnings)
+    await write_labels(context, pins)
 
     async def remove(stack: str) -> None:
         await _remove_stack(context, stack, stacks[stack], detach=arguments.get_flag("detach"))
 
     await for_each(context, list(stacks), remove)
+
+
+async def _plan_labels(context: Context, services: Iterable[Service]) -> PinPlan:
+    """Find the nodes of the services' volumes, which stay. Afterwards, no task shows them."""
+    specs = [service.spec for service in services if volumes_to_pin(service.spec)]
+    return plan_pins([], await survey_volumes(context.swarm, specs), former=specs) if specs else PinPlan()
+
+
+def _describe_labels(pins: PinPlan) -> list[str]:
+    doubts = filter(None, (home.doubt for home in pins.homes.values()))
+    return [*pins.describe_labels(), *(f"{doubt.problem}; {doubt.advice}" for doubt in doubts)]
 
 
 def _removal_warning(names: str) -> str:

@@ -9,7 +9,6 @@ from functools import partial
 import attrs
 
 from swarmtui.commands.docker_swarm.confirmation import confirm, make_effects_callback
-from swarmtui.commands.docker_swarm.deploy.diff import diff_service, read_deployed_stack
 from swarmtui.commands.docker_swarm.deploy.images import find_login
 from swarmtui.commands.docker_swarm.docker_advice import advised_command
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
@@ -17,8 +16,8 @@ from swarmtui.commands.docker_swarm.hazards import review_hazards
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.paused_updates import is_paused, resumed_update_warnings
 from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.docker_swarm.volumes.checks import find_change_hazards
-from swarmtui.commands.docker_swarm.volumes.rules import guarded_volumes
+from swarmtui.commands.docker_swarm.volumes.service_changes import PinnedChanges, pin_changes
+from swarmtui.commands.docker_swarm.volumes.writing import CONSTRAINTS
 from swarmtui.commands.docker_swarm.waiting import wait_until_converged
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.effects import TargetView
@@ -33,7 +32,6 @@ from swarmtui.commands.query.targets import ServiceTarget, find_service, resolve
 from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.changes import SwarmChange, begin_change
 from swarmtui.docker_swarm.redaction import redacted_error
-from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.engine.registry_login import image_registry
 from swarmtui.health.swarm_advice import rollback_refusal, rollback_warning
 from swarmtui.health.swarm_rollback import judge_rollback
@@ -60,13 +58,16 @@ async def scale(context: Context, arguments: Arguments) -> None:
         steps = []
         for change in needed_changes:
             steps += [f"{change.name} from {change.old_value(key)} to {new}" for key, new in change.values.items()]
+        pinned = await pin_changes(context.swarm, needed_changes)
         await confirm(
             context,
             arguments,
             f"scale {', '.join(steps)}",
-            warnings=await _review_changes(context, arguments, needed_changes),
+            warnings=await _review_changes(context, arguments, pinned),
             effects=make_effects_callback(scale_effect, arguments),
         )
+        await pinned.write_first(context)
+        changes = {word: pinned.changes.get(change.name, change) for word, change in changes.items()}
     scaled: list[str] = []
 
     async def scale_service(word: str) -> None:
@@ -91,13 +92,15 @@ async def restart(context: Context, arguments: Arguments) -> None:
             raise CommandFailed(f"only services can be restarted on a Docker swarm; {target.name} is a {target.kind}")
         changes[target.name] = _with_forced_update(await _begin_change(context, target.service))
     details = ["every task is replaced in a rolling update"]
-    warnings = await _review_changes(context, arguments, list(changes.values()))
+    pinned = await pin_changes(context.swarm, list(changes.values()))
+    warnings = await _review_changes(context, arguments, pinned)
     await confirm(context, arguments, f"restart {', '.join(changes)}", details, warnings=warnings)
+    await pinned.write_first(context)
 
     restarted: list[str] = []
 
     async def restart_service(name: str) -> None:
-        await write_change(context, changes[name])
+        await write_change(context, pinned.changes[name])
         context.interrupted = "Docker continues the restart; see: swarmtui service ls"
         context.out.show(Line(name))
         restarted.append(changes[name].seen["ID"])
@@ -111,19 +114,22 @@ async def rollback(context: Context, arguments: Arguments) -> None:
     change = attrs.evolve(await _begin_change(context, service), is_rollback=True)
     if not change.seen.get("PreviousSpec"):
         raise CommandFailed(f"service {service.name} has no previous spec to roll back to")
-    details = change.describe() or ["the previous spec is the same as the current one"]
     if refusal := rollback_refusal(service):  # before the hazards, because no option overrules it
         raise CommandFailed(refusal)
-    hazards = [*_migration_hazards(service), *await _volume_hazards(context, [change])]
+    pinned = await pin_changes(context.swarm, [change])
+    change = pinned.changes[service.name]
+    details = change.describe() or ["the previous spec is the same as the current one"]
+    hazards = [*_migration_hazards(service), *pinned.findings.hazards]
     effects = make_effects_callback(rollback_effect, arguments)
     await confirm(
         context,
         arguments,
         f"roll back {service.name}",
         details,
-        warnings=review_hazards(context, arguments, hazards),
+        warnings=[*review_hazards(context, arguments, hazards), *pinned.findings.warnings],
         effects=lambda view: [_check_rollback(service.id, view), *effects(view)],
     )
+    await pinned.write_first(context)
     await write_change(context, change)
     # The console would turn the name alone into "web rolled back".
     is_unchanged_in_console = context.stays_connected and not change.describe()
@@ -180,16 +186,19 @@ async def update(context: Context, arguments: Arguments) -> None:
             if warning:
                 context.out.show(Note(warning))
         details = [*change.describe(), *cli_options]
+        pinned = await pin_changes(context.swarm, [change], replaces_tasks=replaces_tasks)
+        change = pinned.changes[service.name]
         await confirm(
             context,
             arguments,
             f"update {service.name}",
             details,
-            warnings=await _review_changes(context, arguments, [change], replaces_tasks=replaces_tasks),
+            warnings=await _review_changes(context, arguments, pinned),
             effects=make_effects_callback(update_effect, arguments),
         )
+        await pinned.write_first(context)
         if cli_options:
-            words = [*_docker_options(arguments, options), *login_options]
+            words = [*_docker_options(arguments, options), *login_options, *_constraint_options(change)]
             specs = [change.seen, {"Env": _option_values(arguments, "env_add")}]
             await run_docker(context, ("service", "update", "--detach", *words, service.id), specs=specs, quiet=True)
         else:
@@ -267,11 +276,12 @@ def _with_forced_update(change: SwarmChange) -> SwarmChange:
 
 
 async def _review_changes(
-    context: Context, arguments: Arguments, changes: Sequence[SwarmChange], *, replaces_tasks: bool = False
+    context: Context, arguments: Arguments, pinned: PinnedChanges, hazards: Sequence[Hazard] = ()
 ) -> list[str]:
-    """Return the warnings about what else the changes do. Raises CommandFailed if one may leave data behind."""
-    hazards = await _volume_hazards(context, changes, replaces_tasks=replaces_tasks)
-    lines = review_hazards(context, arguments, hazards)
+    """Return the warnings about what else the changes do. Raises CommandFailed for a hazard that is not accepted."""
+    changes = pinned.changes.values()
+    lines = review_hazards(context, arguments, [*hazards, *pinned.findings.hazards])
+    lines += pinned.findings.warnings
     lines += await resumed_update_warnings(context.swarm, (change.seen for change in changes))
     for change in changes:
         if any(mode.endswith("Job") for mode in change.old_value(("Mode",))):
@@ -279,16 +289,9 @@ async def _review_changes(
     return lines
 
 
-async def _volume_hazards(
-    context: Context, changes: Sequence[SwarmChange], *, replaces_tasks: bool = False
-) -> list[Hazard]:
-    """`replaces_tasks` says that the docker command adds to the changes, in a way that replaces every task."""
-    guarded = [change for change in changes if guarded_volumes(read_service_spec(change.new_spec))]
-    starting = [change for change in guarded if replaces_tasks or await _starts_tasks(context, change)]
-    return await find_change_hazards(context.swarm, starting)
-
-
-async def _starts_tasks(context: Context, change: SwarmChange) -> bool:
-    networks = [network["Target"] for network in change.new_spec["TaskTemplate"].get("Networks", ())]
-    deployed = await read_deployed_stack(context.swarm, {change.name: change.seen}, networks)
-    return diff_service(change.new_spec, deployed, ()).starts_tasks
+def _constraint_options(change: SwarmChange) -> list[str]:
+    """Return the change's new and removed pins as options of the docker command."""
+    old = change.old_value(CONSTRAINTS) or []
+    new = change.values.get(CONSTRAINTS, old)
+    options = [f"--constraint-rm={text}" for text in old if text not in new]
+    return options + [f"--constraint-add={text}" for text in new if text not in old]

@@ -21,6 +21,7 @@ from swarmtui.objects.specs import (
     UpdateConfig,
     replicas_of,
 )
+from swarmtui.objects.volume_pins import volumes_of
 
 
 def pretty_service(service: Service, *, on_docker: bool = False) -> str:
@@ -113,6 +114,7 @@ def pretty_node(node: Node, manager_status: str) -> str:
     lines = [
         ("ID", node.id),
         *_label_lines(node.spec.labels),
+        *([("Volumes", ", ".join(volumes_of(node)))] if volumes_of(node) else []),
         ("Hostname", description.hostname or node.name),
         ("Joined at", format_api_time(node.created_at)),
         ("Status", ""),

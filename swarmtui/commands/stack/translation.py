@@ -1,11 +1,8 @@
 """Converts the files of `stack deploy` and `stack config` for Docker Swarm."""
 
 import os
-from collections.abc import Callable, Mapping
-from contextlib import suppress
-from functools import partial
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
 
 import attrs
 
@@ -25,9 +22,8 @@ from swarmtui.project.stated_name import NAME_VARIABLE, compose_name, read_state
 class Translated:
     """A project converted for Docker Swarm, with its source files in order and its variables.
 
-    `name` is the project's name, and may be invalid. The last two fields say what another deploy of these files may
-    have used: the name in the file or that of the real directory (`former_names`), and the table of volumes without
-    COMPOSE_PROJECT_NAME, which `docker stack deploy` does not set (`former_volumes`).
+    `name` is the project's name, and may be invalid. `former_names` are those that another deploy of these files may
+    have used: the name in the file, and that of the real directory.
     """
 
     file: SwarmFile
@@ -35,7 +31,6 @@ class Translated:
     variables: Mapping[str, str] = attrs.field(repr=False)
     name: str
     former_names: frozenset[str]
-    former_volumes: Mapping[str, Any] = attrs.field(repr=False)
 
 
 def translate_project(
@@ -59,20 +54,19 @@ def translate_project(
     # Each stack of a project needs its own value, or they would share the volumes that are named after the project.
     stack = arguments.if_declared("stack")
     provided_variables = {NAME_VARIABLE: compose_name(stack)} if stack and naming.variables else naming.variables
-    build = partial(
-        build_swarm_file,
-        texts.files,
-        name=cluster_name_for(entered),
-        directory=str(directory),
-        profiles=texts.profiles,
-        to_deploy=to_deploy,
-        is_ordered=to_deploy and not arguments.if_declared("no_ordered"),
-        skips_included_dot_envs=skips_included_dot_envs,
-        shell=Shell(context.place.environment, typed_directory if is_same_directory else str(directory)),
-        naming=naming,
-    )
     try:
-        converted = build(attrs.evolve(texts.surroundings, environment={**provided_variables, **variables}))
+        converted = build_swarm_file(
+            texts.files,
+            attrs.evolve(texts.surroundings, environment={**provided_variables, **variables}),
+            name=cluster_name_for(entered),
+            directory=str(directory),
+            profiles=texts.profiles,
+            to_deploy=to_deploy,
+            is_ordered=to_deploy and not arguments.if_declared("no_ordered"),
+            skips_included_dot_envs=skips_included_dot_envs,
+            shell=Shell(context.place.environment, typed_directory if is_same_directory else str(directory)),
+            naming=naming,
+        )
     except InvalidClusterFile as error:
         raise texts.to_command_error(error) from None
     first_files = arguments.get_texts("compose_file")[:1]
@@ -88,7 +82,6 @@ def translate_project(
         variables,
         name=stated.name if stated else converted.project,
         former_names=frozenset({converted.project, cluster_name_for(directory.resolve().name)}),
-        former_volumes=_volumes_without_project_name(converted, partial(build, texts.surroundings)),
     )
 
 
@@ -97,17 +90,6 @@ def _choose_naming(texts: ProjectTexts, requested: str, directory: str) -> Namin
         return choose_project_name(texts.files, texts.surroundings.environment, requested, directory, None)
     except ValueError:  # an invalid name is reported only if it would name the stack
         return Naming()
-
-
-def _volumes_without_project_name(file: SwarmFile, build_without: Callable[[], SwarmFile]) -> Mapping[str, Any]:
-    """Return the table of volumes without COMPOSE_PROJECT_NAME, or {} if no volume depends on a variable."""
-    if any(
-        conversion.reason is ConversionReason.VARIABLES and conversion.key.startswith("volumes.")
-        for conversion in file.conversions
-    ):
-        with suppress(InvalidClusterFile):  # then the file was never deployed without the variable
-            return dict(build_without().tables.get("volumes", {}))
-    return {}
 
 
 def _directory_as_typed(context: Context, arguments: Arguments) -> str:

@@ -281,7 +281,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("activate",),
         summary="Make nodes available for tasks again",
-        parameters=(YES, NODES),
+        parameters=(ACCEPT_RISK, YES, NODES),
         run=run_activate,
         on_docker=run_docker_activate,
         risk=Risk.CHANGE,

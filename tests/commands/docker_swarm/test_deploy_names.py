@@ -37,13 +37,12 @@ def test_a_stack_on_the_command_line_is_the_projects_name(shell):
 
 
 @pytest.mark.slow
-def test_a_volume_that_was_deployed_without_the_projects_name_is_not_exchanged(shell, fake_swarm, monkeypatch):
+def test_a_volume_that_was_deployed_without_the_projects_name_is_not_exchanged(shell, fake_swarm):
     for template in templates(fake_swarm):
         template["ContainerSpec"]["Mounts"] = [{"Type": "volume", "Source": "db-", "Target": "/db"}]
     write(DATA, volumes=NAMED)
-    assert "to keep its data, write db- as its name" in shell(DRY_RUN, expect=1).err
-    monkeypatch.setenv("COMPOSE_PROJECT_NAME", "shop")
-    assert "db- -> db-shop" in shell(DRY_RUN).out
+    assert "would get db-shop at /db, but its data is in db-" in shell(DRY_RUN, expect=1).err
+    assert "db- -> db-shop" in shell(f"{DRY_RUN} --accept-risk").out
 
 
 @pytest.mark.parametrize(

@@ -64,7 +64,7 @@ def test_a_restriction_is_refused_although_the_service_runs_without_it(shell, co
         ({}, None, {"driver": "plugin"}, "has a new driver or new options"),
         (NEW, OLD, {"driver_opts": NEW}, "has another driver or other options on n1"),
         (OLD, OLD, {"driver_opts": OLD}, ""),
-        (OLD, OLD, {"driver_opts": NEW, "name": "data2"}, ""),
+        ({}, OLD, {}, "has another driver or other options on n1"),
         (OLD, OLD, {"external": True, "name": "shop_data"}, ""),
     ],
 )

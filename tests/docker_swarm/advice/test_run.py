@@ -43,7 +43,7 @@ def test_the_advised_command_lines_work(swarm, tmp_path):
 def test_a_service_without_tasks_runs_on_the_node_that_was_named_and_activated(swarm, operator):
     swarm.create_service("db", "--replicas=0", "--mount=source=data,target=/data", "--env=NODE={{.Node.Hostname}}")
     line = "--write run db sh -c 'echo on $NODE'"
-    operator.follow(operator.type(line, expect=1), "keep it on that node with:", NODE="n1")
+    operator.follow(operator.type(line, expect=1), "label that node with:", NODE="n1")
     assert "on n1" in operator.type(line)
     operator.type("--write scale db=1")
     operator.type("--write node update --availability pause n1")

@@ -1,4 +1,4 @@
-"""A database keeps its data if the operator follows each refusal, and the runbook moves it to another node."""
+"""A database keeps its data if the operator follows each refusal, and the runbooks move and restore it."""
 
 import re
 from pathlib import Path
@@ -27,60 +27,98 @@ def swarm():
 def operator(swarm, tmp_path):
     yield Operator(tmp_path, swarm, "n1,n2,n3")
     swarm.clear()
+    for node in swarm.nodes:
+        labels = (f"--label-rm={label}" for label in swarm.inspect("node", node.name)["Spec"]["Labels"])
+        swarm.docker("node", "update", "--availability=active", *labels, node.name)
+        eventually(lambda node=node: not node.docker("ps", "--all", "--quiet"), "the containers to be removed")
+        node.run("volume", "rm", "shop_db")
 
 
-def deploy(operator, constraints=(), expect=0, stack="app", **keys):
-    db = box(deploy={"placement": {"constraints": list(constraints)}}, volumes=[f"db:{DATA}"], **keys)
-    operator.write({"db": db}, volumes={"db": {}})
-    return operator.deploy("--resolve-image=never", stack, expect=expect)
+def deploy(operator, mount=f"db:{DATA}", expect=0, volume=None, **keys):
+    operator.write({"db": box(volumes=[mount], **keys)}, volumes={"db": volume or {}})
+    return operator.deploy("--resolve-image=never", "shop", expect=expect)
 
 
-def advised_constraint(refusal):
-    return re.search(r'the placement constraint "(.*?)"', refusal)[1]
-
-
-def test_the_advised_constraints_keep_a_database_with_its_data(operator):
-    assert advised_constraint(deploy(operator, expect=1)) == "node.hostname == n1"
-    deploy(operator, constraints=["node.hostname == n2"])
-    operator.type(f"--write exec app_db sh -c 'echo order-1 > {ROWS}'")
-    deploy(operator)  # without the constraint, which replaces no task
-    assert advised_constraint(deploy(operator, user="0", expect=1)) == "node.hostname == n2"
-    operator.type("--write restart app_db", expect=1)
-    operator.follow(operator.type("--write drain n2", expect=1), "or with:")
-    operator.type("--write drain --detach=false n2")
-    operator.type("--write activate n2")
-    eventually(lambda: operator.swarm.running_tasks("app_db"), "the task to return")
-    operator.type("--write restart app_db")
-    assert operator.type(f"--write exec app_db cat {ROWS}") == "order-1\n"
-
-
-def test_the_advised_label_and_limit_keep_each_replica_on_its_node(operator, swarm):
-    swarm.create_service("pair", "--replicas=2", "--mount=source=pair,target=/data", "--update-monitor=1s")
-    eventually(lambda: len(swarm.running_tasks("pair")) == 2, "its tasks")
-    listing = ("service", "ps", "--filter=desired-state=running", "--format={{.Node}}", "pair")
-    homes = sorted(swarm.docker(*listing).split())
-    refusal = operator.type("--write restart pair", expect=1)
-    for node in homes:
-        operator.follow(refusal, "label each of them with:", NODE=node)
-    operator.follow(refusal, "in its file or with:")
-    operator.type("--write restart pair")
-    assert sorted(swarm.docker(*listing).split()) == homes
-
-
-def test_the_runbook_restores_a_backup_on_another_node(operator):
-    section = RUNBOOKS.read_text().partition("## Back up and restore a volume")[2].partition("\n## ")[0]
-    backup, restore = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)[-2:]
-
-    def run(script):
-        names = {"m1,m2,m3": "n1,n2,n3", "m2": "n2", "m3": "n3", "postgres:17-alpine": box()["image"]}
-        for name, replacement in names.items():
-            script = script.replace(name, replacement)
-        operator.paste(f"set -e; exec </dev/null\n{script}")
-
+def deploy_on_n3(operator, mount=f"db:{DATA}"):
+    """Start a database that writes its row only as it stops, without a constraint in its file."""
+    for name in ("n1", "n2"):
+        operator.swarm.docker("node", "update", "--availability=pause", name)
     writes_as_it_stops = f"trap 'sleep 3; echo order-1 > {ROWS}; exit' TERM; sleep 1000 & wait"
-    deploy(operator, ["node.hostname == n3"], stack="shop", command=writes_as_it_stops, stop_grace_period="30s")
-    run(backup)
-    run(restore)
-    deploy(operator, constraints=["node.hostname == n2"], stack="shop")
+    deploy(operator, mount, command=writes_as_it_stops, stop_grace_period="30s")
+    for name in ("n1", "n2"):
+        operator.swarm.docker("node", "update", "--availability=active", name)
+
+
+def follow_runbook(operator, title, number=0, expect=0, **replacements):
+    section = RUNBOOKS.read_text().partition(f"## {title}\n")[2].partition("\n## ")[0]
+    script = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)[number]
+    names = replacements | {"m1,m2,m3": "n1,n2,n3", "m2": "n2", "m3": "n3", "postgres:17-alpine": box()["image"]}
+    for name, replacement in names.items():
+        script = script.replace(name, replacement)
+    operator.paste(f"exec </dev/null\n{script}", expect=expect)
+
+
+def assert_serves_row(operator, node):
     assert operator.type(f"--write exec shop_db cat {ROWS}") == "order-1\n"
-    assert operator.swarm.docker("service", "ps", "--format={{.Node}}", "shop_db").split() == ["n2"]
+    listing = ("service", "ps", "--filter=desired-state=running", "--format={{.Node}}", "shop_db")
+    assert operator.swarm.docker(*listing) == node
+
+
+def test_the_runbook_moves_a_volume_and_stops_at_one_that_has_files(operator, swarm):
+    deploy_on_n3(operator)
+    follow_runbook(operator, "Move a volume")
+    deploy(operator)
+    assert_serves_row(operator, "n2")
+    follow_runbook(operator, "Move a volume", expect=1, **{"context m3": "context n2", "context m2": "context n3"})
+    operator.type("--write scale shop_db=1")
+    assert_serves_row(operator, "n2")
+
+
+def test_the_runbook_restores_the_last_good_backup_on_another_node(operator):
+    deploy_on_n3(operator)
+    follow_runbook(operator, "Back up and restore a volume")
+    follow_runbook(operator, "Back up and restore a volume", expect=1, **{"context m3": "context n1"})
+    follow_runbook(operator, "Back up and restore a volume", 1)
+    assert_serves_row(operator, "n2")
+
+
+def test_the_runbook_saves_the_data_of_an_anonymous_volume(operator):
+    deploy_on_n3(operator, DATA)
+    assert 'the runbook "Give data a named volume"' in deploy(operator, expect=1)
+    follow_runbook(operator, "Give data a named volume")
+    deploy(operator)
+    assert_serves_row(operator, "n3")
+
+
+def test_the_advised_label_lets_a_cache_restart(operator, swarm):
+    swarm.create_service("cache", "--mount=target=/data", "--update-monitor=1s")
+    eventually(lambda: swarm.running_tasks("cache"), "its task")
+    operator.follow(operator.type("--write restart cache", expect=1), "or label it with:")
+    operator.type("--write restart cache")
+
+
+def test_an_external_volume_is_found_by_the_advised_label_and_waits_for_its_node(swarm, operator, tmp_path):
+    swarm.nodes[1].docker(
+        "run", "--rm", "--network=none", "-v", f"shop_db:{DATA}", box()["image"], "sh", "-c", f"echo order-1 > {ROWS}"
+    )
+    with_manager_only = Operator(tmp_path, swarm, "n1")
+    external = {"external": True, "name": "shop_db"}
+    with_manager_only.follow(deploy(with_manager_only, volume=external, expect=1), "is needed with:", NODE="n2")
+    deploy(with_manager_only, volume=external)
+    operator.type("--write drain n2")
+    operator.follow(operator.wait_for_status("waits for n2"), "allow its tasks with:")
+    eventually(lambda: swarm.running_tasks("shop_db"), "the task to return")
+    assert_serves_row(operator, "n2")
+
+
+@pytest.mark.parametrize(("lead", "moves"), [("to keep it there, use:", False), ("until the next deploy use:", True)])
+def test_each_choice_for_a_directory_lets_the_drain_go_ahead(operator, swarm, tmp_path, lead, moves):
+    swarm.create_service("web", f"--mount=type=bind,source={tmp_path},target=/data")
+    eventually(lambda: swarm.running_tasks("web"), "its task")
+    node = swarm.docker("service", "ps", "--format={{.Node}}", "web")
+    operator.follow(operator.type(f"--write drain {node}", expect=1), lead)
+    operator.type(f"--write drain --detach=false {node}")
+    if moves:
+        eventually(lambda: swarm.running_tasks("web"), "its new task")
+    else:
+        operator.wait_for_status(f"web: waits for {node}")

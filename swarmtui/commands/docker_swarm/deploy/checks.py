@@ -19,6 +19,7 @@ from swarmtui.objects.records import Node
 from swarmtui.objects.specs import Placement
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import PublishMode
+from swarmtui.objects.volume_pins import without_pins
 from swarmtui.parsing.tables import as_pairs
 from swarmtui.project.export.conversions import ConversionReason
 from swarmtui.project.export.stack_file import SwarmFile
@@ -44,7 +45,7 @@ def check_specs(plan: DeployPlan, preview: Preview, api_version: tuple[int, ...]
 
 
 def placement_warnings(spec: Json, nodes: Collection[Node]) -> Iterator[str]:
-    constraints = JsonFields(spec)["TaskTemplate"]["Placement"].text_list("Constraints")
+    constraints = tuple(without_pins(JsonFields(spec)["TaskTemplate"]["Placement"].text_list("Constraints")))
     if constraints and not any(meets_placement(node, Placement(constraints=constraints)) for node in nodes):
         # When Docker stops a running task depends on the update's order and parallelism, and on later changes of nodes.
         yield (

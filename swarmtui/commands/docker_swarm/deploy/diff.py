@@ -34,6 +34,7 @@ class ServiceDiff:
     ignored_fields: tuple[str, ...] = ()  # those that the engine is too old for
     keeps_old_ports: bool = False  # a task may be kept although its ports change; see `ports`
     is_scaled_up: bool = False
+    ended_task_ids: frozenset[str] = frozenset()  # the tasks that are replaced, or all after a scale to 0
 
     @property
     def starts_tasks(self) -> bool:
@@ -91,15 +92,19 @@ def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str])
         shown_fields = tuple(change for change in fields if change.new != {} or change.field[0] == "Mode")
         return ServiceDiff(name, shown_fields, None, ignored_fields)
     old = deployed.form.stored_service(service["Spec"])
-    tasks = list(_current_tasks(service, deployed))
+    tasks_by_id = dict(_current_tasks(service, deployed))
+    tasks = list(tasks_by_id.values())
     # A task with the old spec need not exist now, but a rollback would create one.
     after_rollback = CurrentTask(old["TaskTemplate"], old.get("EndpointSpec"), None)
     keeps_old_ports = bool(tasks) and may_keep_old_ports(new, [*tasks, after_rollback])
     fields = changed_fields(old, new, credentials)
     is_scaled_up = _replicas(new) > _replicas(old)
-    return ServiceDiff(
-        name, tuple(fields), predict_replacement(new, tasks), ignored_fields, keeps_old_ports, is_scaled_up
+    is_stopped = _replicas(new) == 0 < _replicas(old)
+    ended_ids = frozenset(
+        id for id, task in tasks_by_id.items() if is_stopped or predict_replacement(new, [task]) is Replacement.ALL
     )
+    replacement = predict_replacement(new, tasks)
+    return ServiceDiff(name, tuple(fields), replacement, ignored_fields, keeps_old_ports, is_scaled_up, ended_ids)
 
 
 def _replicas(spec: Json) -> int:
@@ -124,11 +129,14 @@ async def find_stalled_updates(swarm: DockerSwarm, diffs: Sequence[ServiceDiff],
 
 def without_replacements(diffs: Sequence[ServiceDiff], names: Collection[str]) -> list[ServiceDiff]:
     """Return the diffs, with those of these services saying that no task is replaced."""
-    return [attrs.evolve(diff, replacement=Replacement.NONE) if diff.name in names else diff for diff in diffs]
+    return [
+        attrs.evolve(diff, replacement=Replacement.NONE, ended_task_ids=frozenset()) if diff.name in names else diff
+        for diff in diffs
+    ]
 
 
-def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:
-    """Yield the tasks that an update may replace: the live tasks, or the latest task if none is live."""
+def _current_tasks(service: Json, deployed: Deployed) -> Iterator[tuple[str, CurrentTask]]:
+    """Yield the tasks that an update may replace, with their IDs: the live ones, or else the latest."""
     tasks = [task for task in deployed.tasks.get(service["ID"], ()) if task["DesiredState"] != "remove"]
     live = [task for task in tasks if task["DesiredState"] in LIVE_DESIRED_STATES]
     if not live and service["Spec"]["Mode"].get("Replicated") != {"Replicas": 0}:
@@ -137,4 +145,5 @@ def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:
         # The API does not show a task's ports, so take them from the service spec that created the task.
         spec = service.get("PreviousSpec", {}) if task["ID"] in deployed.outdated_task_ids else service["Spec"]
         endpoint = deployed.form.stored_service({"EndpointSpec": spec.get("EndpointSpec")}).get("EndpointSpec")
-        yield CurrentTask(deployed.form.stored_task(task["Spec"]), endpoint, deployed.nodes.get(task.get("NodeID", "")))
+        node = deployed.nodes.get(task.get("NodeID", ""))
+        yield task["ID"], CurrentTask(deployed.form.stored_task(task["Spec"]), endpoint, node)

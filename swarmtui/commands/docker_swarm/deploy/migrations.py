@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from swarmtui.commands.docker_swarm.deploy.diff import Deployed, ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
-from swarmtui.commands.docker_swarm.volumes.rules import local_volumes
+from swarmtui.commands.docker_swarm.volumes.mounts import local_volumes
 from swarmtui.docker_swarm.records import read_task_state
 from swarmtui.docker_swarm.replacement import Replacement
 from swarmtui.health.swarm_advice import KEEP_MIGRATION_ADVICE
@@ -128,9 +128,9 @@ def with_new_release(
 
 
 def _may_roll_back(verdict: ServiceVerdict) -> bool:
-    """Whether to suggest its rollback. That of a database could start it on another node, or too old for its data."""
+    """Whether to suggest its rollback. That of a database could start a version that is too old for its data."""
     service = verdict.service
-    if service.is_job or local_volumes(service.spec.task_template):
+    if service.is_job or local_volumes(service.spec):
         return False
     return judge_rollback(service, verdict.tasks, verdict.nodes).is_advised
 

@@ -102,6 +102,7 @@ async def _send_stage(
             await create_values(context, arguments, prepared.values)
         if not later:  # until now, the old release may have needed what this removes
             await prune(context, arguments, plan)
+        await prepared.pins.write_pins(context, names)
         if not is_first:
             await _send_later_stage(context, arguments, prepared, watch, to_send)
         elif to_send:

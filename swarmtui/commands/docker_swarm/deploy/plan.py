@@ -138,23 +138,6 @@ def former_stack_warnings(plan: DeployPlan, former_names: Collection[str]) -> It
         )
 
 
-def check_former_volumes(plan: DeployPlan, former: Mapping[str, Any]) -> None:
-    """Add an error for each volume in use whose name would change only because COMPOSE_PROJECT_NAME is now set.
-
-    `former` has the volumes as they are declared without that variable; see `Translated`.
-    """
-    tasks = (service["Spec"]["TaskTemplate"] for service in plan.stack_objects("services").values())
-    mounted = {source for task in tasks for source in _mount_sources(task)}
-    names = {key: plan.volume_name(key, declared) for key, declared in plan.tables.get("volumes", {}).items()}
-    for key in sorted(names.keys() & former.keys()):
-        old_name = plan.volume_name(key, former[key])
-        if old_name in mounted.difference(names.values()):
-            plan.errors.append(
-                f"volume {key} was deployed as {old_name}, when COMPOSE_PROJECT_NAME was not set; "
-                f"to keep its data, write {old_name} as its name; to use {names[key]}, set the variable"
-            )
-
-
 def _check_mode(plan: DeployPlan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:
     (old_mode,) = deployed["Spec"]["Mode"]
     mode = deploy.get("mode", "replicated")

@@ -5,6 +5,8 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+import attrs
+
 from swarmtui.commands.docker_swarm.deploy.checks import (
     check_emptied_variables,
     check_networks,
@@ -29,7 +31,6 @@ from swarmtui.commands.docker_swarm.deploy.migrations import (
 )
 from swarmtui.commands.docker_swarm.deploy.plan import (
     DeployPlan,
-    check_former_volumes,
     former_stack_warnings,
     keep_order_of_mounts,
     plan_services,
@@ -50,13 +51,8 @@ from swarmtui.commands.docker_swarm.deploy.send import (
 )
 from swarmtui.commands.docker_swarm.deploy.stages import plan_stages
 from swarmtui.commands.docker_swarm.deploy.unchanged import find_login_renewals, find_unchanged
+from swarmtui.commands.docker_swarm.deploy.volumes import add_pins, check_volumes, plan_pin_writes
 from swarmtui.commands.docker_swarm.paused_updates import find_failed_updates, resumed_update_warnings
-from swarmtui.commands.docker_swarm.volumes.checks import (
-    find_automatic_rollback_hazards,
-    find_deploy_hazards,
-    find_option_hazards,
-)
-from swarmtui.commands.docker_swarm.volumes.rules import guarded_volumes
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Failure, Note
@@ -67,11 +63,9 @@ from swarmtui.commands.stack.translation import Translated
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.engine import version_numbers
 from swarmtui.docker_swarm.redaction import redacted
-from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.health.stalled_update import repeated_deploy_warning
 from swarmtui.objects.credentials.finding import find_in_pairs
 from swarmtui.objects.stacks import check_stack_name
-from swarmtui.objects.states import FailureAction
 from swarmtui.project.export.cluster_toml import unescape_dollars
 
 
@@ -86,26 +80,30 @@ async def prepare_deploy(
     plan, values = await _make_plan(context, arguments, project, reader, services, registries)
     known_credentials = set(find_in_pairs(project.variables))  # hidden even within a command line
 
-    async def compare() -> tuple[Preview, Deployed, list[ServiceDiff]]:
-        """Find out what docker would post for the plan as it is now, and compare that with the deployed services."""
-        preview = await preview_services(context, arguments, plan, values, registries)
+    async def compare(preview: Preview) -> tuple[Deployed, list[ServiceDiff]]:
+        """Compare what docker would post with the deployed services."""
         specs = [preview.specs[name] for name in sorted(preview.specs)]
         networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
         updated = {name: service for name, service in services.items() if name in preview.specs}
         deployed = await read_deployed_stack(swarm, updated, networks)
-        return preview, deployed, [diff_service(spec, deployed, known_credentials) for spec in specs]
+        return deployed, [diff_service(spec, deployed, known_credentials) for spec in specs]
 
     try:
         if not plan.errors:
-            preview, deployed, diffs = await compare()
+            preview = await preview_services(context, arguments, plan, values, registries)
+            pin_plan = await add_pins(swarm, plan, preview)
+            deployed, diffs = await compare(preview)
             # Only the diff shows which tasks would keep their old ports. The label changes the specs, so compare again.
             if to_replace := [diff.name for diff in diffs if diff.keeps_old_ports]:
                 label_port_changes(plan, to_replace)
-                preview, deployed, diffs = await compare()
+                preview = await preview_services(context, arguments, plan, values, registries)
+                deployed, diffs = await compare(preview)
+            pins = await plan_pin_writes(swarm, plan, pin_plan, preview, diffs, deployed)
+            diffs = [attrs.evolve(diff, fields=()) if diff.name in pins.postponed else diff for diff in diffs]
             plan.warnings += docker_warnings(preview)
             check_migrations(plan, project.file, preview.specs)
             check_specs(plan, preview, version_numbers(swarm.api_version))
-            unsent = _choose_unsent(arguments, project, plan, diffs, deployed)
+            unsent = _choose_unsent(arguments, project, plan, diffs, deployed).union(pins.only_pinned)
             paused = await _check_earlier_updates(swarm, plan, diffs, deployed, unsent)
             diffs = without_replacements(diffs, unsent)
             plan.errors += [error for name, error in plan.errors_if_sent.items() if name not in unsent]
@@ -113,12 +111,12 @@ async def prepare_deploy(
             report = _build_report(context, project, plan, preview, deployed, diffs)
             check_volume_subpaths(plan, preview.specs, report.services)
             check_networks(plan, preview.created)
-            await _check_volumes(swarm, plan, preview, diffs, deployed)
+            await check_volumes(swarm, plan, pin_plan, preview, diffs, deployed)
             is_refused = plan.hazards and not arguments.get(ACCEPT_RISK)
             if not plan.errors and not is_refused:
                 plan.warnings += [hazard.problem for hazard in plan.hazards]
                 release = Release(preview.specs, deployed.services, deployed.form, unsent)
-                return CheckedDeploy(plan, values, preview, report, release, paused)
+                return CheckedDeploy(plan, values, preview, report, release, paused, pins)
     finally:
         for warning in plan.warnings:
             if warning not in shown_warnings:
@@ -157,27 +155,6 @@ async def _check_earlier_updates(
     return paused
 
 
-async def _check_volumes(
-    swarm: DockerSwarm, plan: DeployPlan, preview: Preview, diffs: Sequence[ServiceDiff], deployed: Deployed
-) -> None:
-    plan.hazards += await find_option_hazards(
-        swarm, preview.specs.values(), deployed.services.values(), deployed.nodes.values()
-    )
-    service_ids = {name: service["ID"] for name, service in deployed.services.items()}
-    specs = [spec for spec in map(read_service_spec, preview.specs.values()) if guarded_volumes(spec)]
-    hazards = await find_deploy_hazards(swarm, specs, service_ids)
-    starting = {diff.name for diff in diffs if diff.starts_tasks}
-    for name, hazard in hazards.items():
-        if name in starting:
-            plan.hazards.append(hazard)
-        else:
-            plan.warnings.append(f"this deploy replaces no task of {name}, but later {hazard.problem}; {hazard.advice}")
-    # A deploy that adds the constraint together with a new release is safe only if Docker does not undo both.
-    undoable = {spec.name for spec in specs if spec.update_config.failure_action is FailureAction.ROLLBACK}
-    names = (undoable & starting & deployed.services.keys()) - hazards.keys()
-    plan.hazards += await find_automatic_rollback_hazards(swarm, [deployed.services[name] for name in names])
-
-
 async def _make_plan(
     context: Context,
     arguments: Arguments,
@@ -207,7 +184,6 @@ async def _make_plan(
     keep_order_of_mounts(plan)
     if not arguments.get_text("stack"):
         plan.warnings += former_stack_warnings(plan, project.former_names)
-    check_former_volumes(plan, project.former_volumes)
     plan_stages(plan, file, is_ordered=not arguments.get_flag("no_ordered"))
     plan_services(plan, file, prune=should_prune)
     # Keep the labels that earlier deploys have added.

@@ -1,7 +1,7 @@
 """Notices what someone else does to the services of a deploy that is under way.
 
-A service's *release* is what its tasks are made from: its task spec and its ports. A scale or a forced update keeps the
-release. A rollback does not count as another release, because the deploy's wait reports it as what it is.
+A service's *release* is what its tasks are made from: its task spec and its ports. A scale, a forced update or a pin
+keeps the release. A rollback does not count as another release, because the deploy's wait reports it as what it is.
 """
 
 from collections.abc import Collection, Mapping
@@ -15,6 +15,7 @@ from swarmtui.docker_swarm.engine import version_numbers
 from swarmtui.docker_swarm.stored_spec import StoredForm
 from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.objects.states import UpdateState
+from swarmtui.objects.volume_pins import without_pins
 
 ROLLBACK_STATES = [state for state in UpdateState if state.is_rollback]
 
@@ -112,4 +113,12 @@ def _comparable_spec(spec: Json, form: StoredForm) -> Json:
 
 
 def _is_same_release(spec: Json, other: Json) -> bool:
-    return all(spec.get(field) == other.get(field) for field in ("TaskTemplate", "EndpointSpec"))
+    return _unpinned_template(spec) == _unpinned_template(other) and spec.get("EndpointSpec") == other.get(
+        "EndpointSpec"
+    )
+
+
+def _unpinned_template(spec: Json) -> Json:
+    template = spec.get("TaskTemplate", {})
+    placement = template.get("Placement", {})
+    return {**template, "Placement": {**placement, "Constraints": without_pins(placement.get("Constraints", ()))}}

@@ -19,6 +19,7 @@ from swarmtui.commands.docker_swarm.deploy.result import Rollout, failed_change_
 from swarmtui.commands.docker_swarm.deploy.secrets import (
     ValueChanges,
 )
+from swarmtui.commands.docker_swarm.deploy.volumes import DeployPins
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -49,6 +50,7 @@ class CheckedDeploy:
     report: DeployReport
     release: Release
     paused: Collection[str]
+    pins: DeployPins
 
 
 @contextmanager

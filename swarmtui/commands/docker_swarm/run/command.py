@@ -9,7 +9,7 @@ import trio
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.run.ending import NeedsBufferedLog
 from swarmtui.commands.docker_swarm.run.options import OneOff, read_one_off
-from swarmtui.commands.docker_swarm.run.place import choose_place
+from swarmtui.commands.docker_swarm.run.place import RunPlace, choose_place
 from swarmtui.commands.docker_swarm.run.service import OneOffService
 from swarmtui.commands.docker_swarm.run.spec import one_off_spec, with_buffered_log
 from swarmtui.commands.docker_swarm.run.standard_input import has_unread_input
@@ -19,7 +19,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.signals import raising_on_signal
 from swarmtui.commands.query.targets import find_service
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.objects.records import Service, Task
+from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedMode
 
 STANDARD_INPUT = 0
@@ -35,8 +35,8 @@ async def run(context: Context, arguments: Arguments, variables: Mapping[str, st
     context.interrupted = "nothing was changed"
     view = await read_view(context.swarm, tasks=True)
     source = find_service(arguments.get_text("service"), view.services)
-    place = choose_place(source, view.nodes, view.tasks, context.swarm.context)
-    spec = await _fetch_spec(context.swarm, source, one_off, place.task)
+    place = choose_place(source, view.nodes, view.tasks)
+    spec = await _fetch_spec(context.swarm, source, one_off, place)
     if place.warning:
         context.out.show(Note(place.warning))
     async with raising_on_signal():
@@ -57,9 +57,11 @@ async def _run_service(service: OneOffService) -> int:
             await service.remove()
 
 
-async def _fetch_spec(swarm: DockerSwarm, source: Service, one_off: OneOff, task: Task | None) -> dict[str, Any]:
+async def _fetch_spec(swarm: DockerSwarm, source: Service, one_off: OneOff, place: RunPlace) -> dict[str, Any]:
     service = await swarm.get_for_update(f"/services/{source.id}")
+    task = place.task
     if task is None:
-        return one_off_spec(service, one_off, slot=1 if isinstance(source.mode, ReplicatedMode) else 0)
+        slot = 1 if isinstance(source.mode, ReplicatedMode) else 0
+        return one_off_spec(service, one_off, slot=slot, pins=place.pins)
     is_numbered_from_zero = source.is_job and task.slot > 0  # by Docker
     return one_off_spec(service, one_off, task.node_id, task.slot - 1 if is_numbered_from_zero else task.slot)

@@ -4,12 +4,12 @@ from collections.abc import Collection
 
 from msgspec import Struct
 
-from swarmtui.commands.docker_swarm.docker_cli import docker_command_line
-from swarmtui.commands.docker_swarm.volumes.rules import local_volumes
+from swarmtui.commands.docker_swarm.volumes.mounts import local_volumes, volumes_to_pin
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import NodeState, TaskState
+from swarmtui.objects.volume_pins import has_volume, label_command, volumes_of
 from swarmtui.placement.filters import is_available
 
 
@@ -18,13 +18,17 @@ class RunPlace(Struct, frozen=True):
 
     task: Task | None = None
     warning: str = ""
+    pins: tuple[str, ...] = ()  # the keys of its volumes that a node has the label of
 
 
-def choose_place(service: Service, nodes: Collection[Node], tasks: Collection[Task], context: str) -> RunPlace:
+def choose_place(service: Service, nodes: Collection[Node], tasks: Collection[Task]) -> RunPlace:
     """Choose the newest task that has had a container, preferring one that runs. Raises CommandFailed."""
-    template = service.spec.task_template
-    volumes = ", ".join(sorted(local_volumes(template)))
-    allowed = {node.id: node for node in nodes if meets_placement(node, template.placement)}
+    local = local_volumes(service.spec)
+    volumes = ", ".join(sorted(volume.source for volume in local))
+    labelled_keys = {key for node in nodes for key in volumes_of(node)}
+    pins = tuple(volume.key for volume in volumes_to_pin(service.spec) if volume.key in labelled_keys)
+    suitable = (node for node in nodes if meets_placement(node, service.spec.task_template.placement))
+    allowed = {node.id: node for node in suitable if all(has_volume(node, key) for key in pins)}
     available_ids = {id for id, node in allowed.items() if is_available(node)}
     started = [task for task in tasks if task.service_id == service.id and task.status.container_id]
     candidates = [task for task in started if task.node_id in (allowed if volumes else available_ids)]
@@ -43,15 +47,19 @@ def choose_place(service: Service, nodes: Collection[Node], tasks: Collection[Ta
         if volumes and others:
             return RunPlace(task, f"using {volumes} on {node.name}; {service.name} also has a copy on {others}")
         return RunPlace(task)
+    if pins and allowed and not available_ids:
+        raise CommandFailed(f"{service.name} has {volumes} on {_describe_unavailable(next(iter(allowed.values())))}")
     if not available_ids:
         raise CommandFailed(f"no available node meets the constraints of {service.name}; see: swarmtui node ls")
-    if volumes and len(allowed) > 1:
-        update = f"service update --constraint-add node.hostname==NODE {service.name}"
+    if not local or len(allowed) == 1:
+        return RunPlace(pins=pins)
+    if unlabelled := [volume for volume in volumes_to_pin(service.spec) if volume.key not in pins]:
         raise CommandFailed(
-            f"{service.name} has no task that shows which node has {volumes}; "
-            f"keep it on that node with: {docker_command_line(context, update)}"
+            f"no task of {service.name} shows which node has {unlabelled[0].title}; "
+            f"label that node with: {label_command(unlabelled[0].key)}"
         )
-    return RunPlace()
+    names = ", ".join(sorted(allowed[id].name for id in available_ids))
+    return RunPlace(warning=f"using one of the separate copies of {volumes} on {names}", pins=pins)
 
 
 def _describe_unavailable(node: Node) -> str:

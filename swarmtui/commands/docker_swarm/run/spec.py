@@ -5,7 +5,7 @@ It is a replicated service and not a job, because a new leader runs a failed job
 
 import copy
 import secrets
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from typing import Any
 
@@ -14,6 +14,7 @@ from swarmtui.commands.docker_swarm.run.options import OneOff
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.one_off import ONE_OFF_LABEL, ONE_OFF_STACK_LABEL
 from swarmtui.objects.stacks import STACK_LABEL
+from swarmtui.objects.volume_pins import with_pins
 
 NAME_LENGTH_MAX = 63
 # Every engine has this driver. Unlike json-file, it keeps bytes that are not UTF-8. It must not rotate or drop output.
@@ -24,8 +25,10 @@ BUFFERED_LOG_OPTIONS = {"mode": "non-blocking", "max-buffer-size": "1t"}
 Json = dict[str, Any]
 
 
-def one_off_spec(service: Mapping[str, Any], one_off: OneOff, node_id: str = "", slot: int = 1) -> Json:
-    """Return a spec that runs on the node, if one is given, as if in Docker's `slot`. Raises CommandFailed."""
+def one_off_spec(
+    service: Mapping[str, Any], one_off: OneOff, node_id: str = "", slot: int = 1, pins: Collection[str] = ()
+) -> Json:
+    """Return a spec that runs as if in Docker's `slot`, on the node or else with the `pins`. Raises CommandFailed."""
     source = service["Spec"]
     template = copy.deepcopy(source["TaskTemplate"])
     template["Networks"] = template.get("Networks") or copy.deepcopy(source.get("Networks") or [])
@@ -34,7 +37,7 @@ def one_off_spec(service: Mapping[str, Any], one_off: OneOff, node_id: str = "",
         template["ContainerSpec"], partial(templates.fill_in, service=service, slot=slot), source["Name"]
     )
     _set_command(template["ContainerSpec"], one_off)
-    _set_placement(template, node_id)
+    _set_placement(template, node_id, pins)
     template["RestartPolicy"] = {"Condition": "none"}
     template["LogDriver"] = LOG_DRIVER
 
@@ -102,11 +105,13 @@ def _set_command(container: Json, one_off: OneOff) -> None:
         container.pop(key, None)
 
 
-def _set_placement(template: Json, node_id: str) -> None:
+def _set_placement(template: Json, node_id: str, pins: Collection[str]) -> None:
     reservations = (template.get("Resources") or {}).get("Reservations") or {}
     for key in ("NanoCPUs", "MemoryBytes"):  # the service's own task may have reserved all that the node has
         reservations.pop(key, None)
+    placement = template.get("Placement") or {}
+    constraints = with_pins(placement.get("Constraints") or (), pins)
     if node_id:
-        placement = template.get("Placement") or {}
-        constraints = [*(placement.get("Constraints") or ()), f"node.id=={node_id}"]
+        constraints.append(f"node.id=={node_id}")
+    if constraints:
         template["Placement"] = {**placement, "Constraints": constraints}

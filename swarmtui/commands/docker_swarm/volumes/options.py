@@ -25,18 +25,12 @@ def wanted_volumes(specs: Iterable[Mapping[str, Any]]) -> Volumes:
     return volumes
 
 
-def find_doubtful_volumes(wanted: Volumes, deployed: Volumes) -> set[str]:
-    """Return the volumes about which the nodes must be asked: those with settings, now or in the last deploy."""
-    return {name for name, volume in wanted.items() if not volume.is_local or deployed.get(name, volume) != volume}
-
-
 def ignored_option_hazards(
     wanted: Volumes, deployed: Volumes, found: NodeVolumes, nodes: Collection[Node]
 ) -> Iterator[Hazard]:
     """Go by what the nodes have. For a node that has not been asked, go by what the stack has `deployed`."""
     has_unasked_nodes = any(node.id not in found for node in nodes)
-    for name in sorted(find_doubtful_volumes(wanted, deployed)):
-        volume = wanted[name]
+    for name, volume in sorted(wanted.items()):
         copies = {node.name: found[node.id][name] for node in nodes if name in found.get(node.id, ())}
         if keepers := sorted(node for node, copy in copies.items() if not _is_same(copy, volume)):
             problem = (

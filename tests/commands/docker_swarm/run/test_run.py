@@ -205,12 +205,22 @@ def test_it_runs_beside_the_newest_task_and_prefers_a_running_one(shell, one_off
 def test_it_is_refused_only_if_the_node_with_the_volume_is_unknown_or_unavailable(shell, one_offs, fake_swarm):
     fake_swarm.add_service("idle", 0)
     fake_swarm.find("nodes", "n1")["Spec"]["Availability"] = "pause"
-    for name, way in (("idle", "service update --constraint-add node.hostname==NODE idle"), ("solo", "activate n1")):
+    for name, way in (("idle", "--label-add swarmtui.volume.data=yes NODE"), ("solo", "activate n1")):
         one_offs.steps = [lambda task: one_offs.end(task, "complete")]
         shell(f"--write run {name} work")
         assert not one_offs.specs[-1]["TaskTemplate"]["Placement"]
         add_volume(fake_swarm, name)
         assert way in shell(f"--write run {name} work", expect=1).err
+
+
+def test_without_a_task_it_runs_on_the_node_that_has_the_label(shell, one_offs, fake_swarm):
+    fake_swarm.add_service("idle", 0)
+    add_volume(fake_swarm, "idle")
+    fake_swarm.find("nodes", "n2")["Spec"]["Labels"]["swarmtui.volume.data"] = "yes"
+    shell("--write run idle work")
+    assert one_offs.specs[-1]["TaskTemplate"]["Placement"] == {"Constraints": ["node.labels.swarmtui.volume.data==yes"]}
+    fake_swarm.find("nodes", "n2")["Spec"]["Availability"] = "drain"
+    assert "activate n2" in shell("--write run idle work", expect=1).err
 
 
 def test_every_option_is_applied_or_refused_with_a_way(shell, one_offs, fake_swarm):
