@@ -20,7 +20,7 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
-DISTINCT_PREFIX_MIN = 4  # shortest ID prefix that selects a node in a fault; `db` could match an ID by chance
+DISTINCT_PREFIX_MIN = 4  # shortest ID prefix that selects an object; `db` could match an ID by chance
 KIND_SEPARATOR = "/"  # cannot occur in a name
 
 
@@ -133,8 +133,8 @@ def resolve(argument: str, view: Names, kinds: Collection[TargetKind] = EVERY_KI
         return role
     if not matches and TargetKind.NODE in kinds:
         matches = [NodeTarget(node.id, node.name) for node in nodes_with_host_name(argument, view.nodes)]
-    if not matches and argument:
-        matches = [target for target in candidates if target.id.startswith(argument)]
+    if not matches:
+        matches = [target for target in candidates if is_id_prefix(argument, target.id)]
     if not matches:
         raise NoSuchTarget(_no_such_target_message(argument, candidates, kinds))
     if len(matches) > 1:
@@ -146,6 +146,10 @@ def resolve(argument: str, view: Names, kinds: Collection[TargetKind] = EVERY_KI
         raise SeveralTargets(f"{argument} is ambiguous ({len(matches)} matches found): {listed}; use {remedy}")
     (target,) = matches
     return attrs.evolve(target, is_slot=argument == target.name) if isinstance(target, TaskTarget) else target
+
+
+def is_id_prefix(argument: str, id: str) -> bool:
+    return len(argument) >= DISTINCT_PREFIX_MIN and id.startswith(argument)
 
 
 def nodes_with_host_name(argument: str, nodes: Sequence[Node]) -> list[Node]:
@@ -205,7 +209,7 @@ def refers_to_node(argument: str, view: Names) -> bool:
     nodes = node_names(view)
     if argument in (*NODE_ROLES, *nodes.values()) or argument.startswith(f"{TargetKind.NODE}{KIND_SEPARATOR}"):
         return True
-    return len(argument) >= DISTINCT_PREFIX_MIN and any(id.startswith(argument) for id in nodes)
+    return any(is_id_prefix(argument, id) for id in nodes)
 
 
 def resolve_sides(sides: Sequence[Sequence[str]], view: Names) -> tuple[tuple[End, ...], ...]:

@@ -21,3 +21,16 @@ def is_image_reference(text: str) -> bool:
     has_registry = slash and _REGISTRY.fullmatch(first) and re.search(r"[.:A-Z]", first)
     match = _IMAGE.fullmatch(rest if has_registry else text)
     return match is not None and len(match["name"]) <= NAME_LENGTH_MAX and not _IMAGE_ID.fullmatch(text)
+
+
+def is_same_image(written: str, deployed: str) -> bool:
+    """Whether Docker may have made `deployed` from `written`. It shortens the name, and adds a tag and a digest."""
+    written_name, _, written_digest = written.partition("@")
+    deployed_name, _, deployed_digest = deployed.partition("@")
+    if written_digest:
+        return written_digest == deployed_digest
+    return _short_name(written_name) == _short_name(deployed_name)
+
+
+def _short_name(name: str) -> str:
+    return re.sub(r"^((index\.)?docker\.io/)?(library/)?", "", name).removesuffix(":latest")

@@ -18,6 +18,7 @@ from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.other_fields import with_other_fields
 from swarmtui.docker_swarm.specs import read_node_spec, read_ports, read_resources, read_service_spec, read_task_spec
 from swarmtui.objects.causes import brief_error
+from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
@@ -34,8 +35,9 @@ from swarmtui.objects.records import (
     TaskStatus,
     UpdateStatus,
 )
+from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S
 from swarmtui.objects.slots.lifecycle import creation_order, ended_by_itself
-from swarmtui.objects.specs import EndpointSpec, GlobalMode, ReplicatedJobMode, ServiceSpec, TaskSpec
+from swarmtui.objects.specs import EndpointSpec, GlobalMode, ReplicatedJobMode, ServiceSpec, TaskSpec, replicas_of
 from swarmtui.objects.states import NodeRole, NodeState, RestartCondition, TaskCause, TaskState, UpdateState
 
 DOCKER_RESTART_DELAY_S = 5.0
@@ -161,6 +163,32 @@ def with_rollback_result(service: Service, tasks: Sequence[Task], now: float) ->
         completed = attrs.evolve(status, state=UpdateState.ROLLBACK_COMPLETED, message="rollback completed")
         return attrs.evolve(service, update_status=completed)
     return service
+
+
+def with_pause_result(service: Service, tasks: Sequence[Task], nodes: Sequence[Node], now: float) -> Service:
+    """Return the service with its paused update marked as completed if every replica has long run the current spec.
+
+    Docker keeps reporting the pause until the next write, although a restart may have left it nothing to update.
+    """
+    status = service.update_status
+    if status is None or not status.state.is_paused:
+        return service
+    wanted = [task for task in tasks if task.desired_state <= TaskState.RUNNING]
+    if not wanted or len(wanted) < (replicas_of(service.mode) or 0):
+        return service
+    nodes_by_id = {node.id: node for node in nodes}
+    # A task's record does not show its ports, so after a change of those, only its age tells whether it has them.
+    has_new_ports = (service.previous_spec or service.spec).endpoint_spec != service.spec.endpoint_spec
+    for task in wanted:
+        node = nodes_by_id.get(task.node_id)
+        fits = node is not None and meets_placement(node, service.spec.task_template.placement)
+        is_current = (
+            fits and matches_spec(task, service) and not (has_new_ports and task.created_at < status.started_at)
+        )
+        if not is_current or task.status.state is not TaskState.RUNNING or now - task.updated_at < RECOVERED_AFTER_S:
+            return service
+    state = UpdateState.ROLLBACK_COMPLETED if status.state.is_rollback else UpdateState.COMPLETED
+    return attrs.evolve(service, update_status=attrs.evolve(status, state=state, message=""))
 
 
 def has_same_previous_spec(service: JsonFields) -> bool:

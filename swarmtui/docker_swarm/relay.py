@@ -22,6 +22,7 @@ SILENCE_LIMIT_S = 30.0
 CHUNK_BYTES = 64 * 1024
 _REQUEST = re.compile(rb"[A-Z]+ /")
 _SERVICE_CHANGE = re.compile(rb"POST (/v[\d.]+)?/services/")
+_IMAGE_LOOKUP = re.compile(rb"GET (/v[\d.]+)?/distribution/")
 _READS = (b"GET ", b"HEAD ")
 _REFUSAL = re.compile(rb"HTTP/1\.\d 4")
 _UPGRADE = re.compile(rb"HTTP/1\.\d 101")
@@ -38,6 +39,7 @@ class Relay:
         self.failure: SwarmError | None = None  # why the command was cut off from the engine
         self.changes_sent = 0  # without those that the engine has refused
         self.precondition: Precondition | None = None  # of docker's first change to a service
+        self.allows_lookups = True  # of images in their registries
         self._engine = engine
         self._socket_parent = socket_parent
         self._client_scopes: list[trio.CancelScope] = []
@@ -51,7 +53,9 @@ class Relay:
             nursery.cancel_scope.cancel()
 
     async def allows(self, request: bytes) -> bool:
-        """Whether the request may pass. If not, docker is cut off, and fails."""
+        """Whether the request may pass. If not, its connection is closed."""
+        if _IMAGE_LOOKUP.match(request):
+            return self.allows_lookups
         if self.precondition and _SERVICE_CHANGE.match(request):
             if not await self.precondition():
                 return False

@@ -21,6 +21,7 @@ from swarmtui.docker_swarm.records import (
     read_task,
     with_healthy_times,
     with_job_result,
+    with_pause_result,
     with_rollback_as_update,
     with_rollback_result,
     with_unique_names,
@@ -160,6 +161,7 @@ class SnapshotBuilder:
         tasks = list(self._tasks[service.id].values())
         service = with_job_result(service, tasks)
         service = with_rollback_result(service, tasks, now)
+        service = with_pause_result(service, tasks, self._nodes, now)
         if self._has_same_previous_spec[service.id]:
             service = with_rollback_as_update(service)
         if missing := [str(need) for need in self._rollback_needs[service.id] if need in self.removed_needs]:

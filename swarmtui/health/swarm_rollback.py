@@ -15,7 +15,7 @@ The evidence is the tasks that Docker still lists, and the first row that applie
     otherwise                                                          GOOD
 
 Docker lists only the last few tasks of a slot, so the failures of a version may be gone. UNPROVEN covers that.
-A migration gets MIGRATION in place of GOOD, because its rollback runs the previous migration again.
+A service that may be a migration gets MIGRATION in place of GOOD, because its rollback runs the previous one again.
 """
 
 import enum
@@ -28,7 +28,7 @@ from msgspec import Struct
 from swarmtui.objects.comparing.spec_changes import changed_settings
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.health import enabled_health_check, health_timing
-from swarmtui.objects.migrations import is_migration
+from swarmtui.objects.migrations import may_be_migration
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S
 from swarmtui.objects.slots.exits import unrequested_exit
@@ -50,7 +50,7 @@ class RollbackOutlook(enum.Enum):
     SAME = "the previous spec runs the same tasks"
     FAILED = "the previous version has failed"
     UNPROVEN = "the previous version is not known to work"
-    MIGRATION = "it is a migration, and that would run the previous one"
+    MIGRATION = "it runs only once, as a migration does, and that would run the previous one"
 
 
 class RollbackVerdict(Struct, frozen=True):
@@ -68,7 +68,7 @@ def judge_rollback(service: Service, tasks: Sequence[Task], nodes: Sequence[Node
     """Judge a rollback by the service's own `tasks`."""
     history = _History(service, tasks, nodes)
     outlook = _find_outlook(service, history)
-    if outlook is RollbackOutlook.GOOD and is_migration(service):
+    if outlook is RollbackOutlook.GOOD and may_be_migration(service):
         outlook = RollbackOutlook.MIGRATION
     return RollbackVerdict(outlook, _describe_serving(service, history))
 

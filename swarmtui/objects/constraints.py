@@ -6,9 +6,11 @@ an unknown key matches no node, even with `!=`.
 """
 
 import ipaddress
+import itertools
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
+from typing import Any
 
 from msgspec import Struct
 
@@ -21,6 +23,7 @@ _CONSTRAINT = re.compile(r"\s*([A-Za-z][\w.\-]*)\s*(==|!=)\s*(.*?)\s*")
 _DOCKER_KEY = re.compile(r"[A-Za-z_][\w.-]+", re.ASCII)
 _DOCKER_VALUE = re.compile(r"[\w\s:.*()?+\[\]\\^$|/-]+", re.ASCII)
 _CONSTRAINT_KEYS = ("node.id", "node.hostname", "node.ip", "node.role", "node.platform.os", "node.platform.arch")
+_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}  # as a kernel and as an image names them
 ZONE_LABEL = "zone"
 NODE_LABELS = "node.labels."
 ENGINE_LABELS = "engine.labels."
@@ -128,7 +131,22 @@ def is_label_key(key: str) -> bool:
 
 
 def meets_placement(node: Node, placement: Placement) -> bool:
+    if placement.other_fields and not _has_platform(node, placement.other_fields):
+        return False
     return all(_meets_constraint(node, parse_constraint(text)) for text in placement.constraints)
+
+
+def _has_platform(node: Node, fields: Mapping[str, Any]) -> bool:
+    """Whether the node suits one of the platforms that Docker has found for the image (swarmkit's PlatformFilter)."""
+    platforms = []
+    for index in itertools.count():
+        os = fields.get(f"Placement.Platforms.{index}.OS", "")
+        architecture = fields.get(f"Placement.Platforms.{index}.Architecture", "")
+        if not os and not architecture:
+            break
+        platforms.append((os, _ARCHITECTURES.get(architecture, architecture)))
+    own = _ARCHITECTURES.get(node.description.architecture, node.description.architecture)
+    return not platforms or any(os in ("", node.description.os) and name in ("", own) for os, name in platforms)
 
 
 def _meets_constraint(node: Node, constraint: Constraint | None) -> bool:

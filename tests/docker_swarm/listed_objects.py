@@ -10,6 +10,7 @@ from swarmtui.docker_swarm.snapshot import SnapshotBuilder
 from swarmtui.objects.records import Cluster
 
 ON_FAILURE = {"Condition": "on-failure"}
+JUST_STARTED = {"UpdatedAt": "2999-01-01T00:00:00Z"}  # however long the tests take
 PORTS = [{"PublishedPort": 8080, "TargetPort": 80}]
 NODES = [
     {

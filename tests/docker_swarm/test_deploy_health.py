@@ -11,7 +11,7 @@ from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.swarm_deploy import STEADY_MAX_S, STUCK_S, DeployedService
 from swarmtui.health.troubles import TroubleKind
 from swarmtui.objects.quantities import SECOND_NS
-from tests.docker_swarm.listed_objects import ON_FAILURE, PORTS, service_json, task, verdict
+from tests.docker_swarm.listed_objects import JUST_STARTED, ON_FAILURE, PORTS, service_json, task, verdict
 
 CHECKED = {"Healthcheck": {"Test": ["CMD", "true"], "Interval": 5 * SECOND_NS}}
 WEB = service_json()
@@ -34,7 +34,8 @@ UNPLACED = task("new", "pending", error="no suitable node")
         (ONE_SHOT, CRASHES[:1], SlotMark.FAILED),
         (service_json(RestartPolicy={"MaxAttempts": 1}), CRASHES[:2], SlotMark.FAILED),
         (ONE_SHOT | {"UpdateStatus": {"State": "paused"}}, [COMPLETE], SlotMark.RUNNING),
-        (WEB | {"UpdateStatus": {"State": "paused"}}, [task("a")], SlotMark.FAILED),
+        (WEB | {"UpdateStatus": {"State": "paused"}}, [task("a") | JUST_STARTED], SlotMark.FAILED),
+        (WEB | {"UpdateStatus": {"State": "paused"}}, [task("a")], SlotMark.RUNNING),
         (SERVER, [COMPLETE], SlotMark.FAILED),
         (service_json(ports=PORTS, RestartPolicy=ON_FAILURE), [COMPLETE], SlotMark.RUNNING),
         (service_json(RestartPolicy=ON_FAILURE, ContainerSpec=CHECKED), [COMPLETE], SlotMark.RUNNING),
@@ -225,8 +226,8 @@ WAITING_RETRY = task("next", "ready", "ready")
         (GLOBAL, [], TroubleKind.STUCK),
         (ONE_SHOT, CRASHES[:1], TroubleKind.FAILED),
         (SERVER, [COMPLETE], TroubleKind.EXITED),
-        (WEB | {"UpdateStatus": {"State": "paused"}}, [task("a")], TroubleKind.PAUSED),
-        (WEB | {"UpdateStatus": {"State": "rollback_paused"}}, [task("a")], TroubleKind.PAUSED),
+        (WEB | {"UpdateStatus": {"State": "paused"}}, [task("a") | JUST_STARTED], TroubleKind.PAUSED),
+        (WEB | {"UpdateStatus": {"State": "rollback_paused"}}, [task("a") | JUST_STARTED], TroubleKind.PAUSED),
         (WEB | {"UpdateStatus": {"State": "rollback_completed"}}, [task("a")], TroubleKind.ROLLED_BACK),
     ],
 )

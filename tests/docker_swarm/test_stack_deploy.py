@@ -13,6 +13,7 @@ import pytest
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.objects.stacks import STACK_LABEL
 from tests.commands.docker_swarm.shell import Shell
+from tests.docker_swarm.advice.following import command_after
 from tests.docker_swarm.projects import PASSWORD, REGISTRY, Project, box, private_registry
 from tests.docker_swarm.real_swarm import real_swarm, wait_until
 from tests.support.real_engine.container_engine import IMAGE, busybox_archive, why_unavailable
@@ -133,8 +134,9 @@ def test_a_deploy_passes_on_the_registry_login_and_never_erases_a_stored_one(pro
 
         config = project.directory / "colleague/config.json"
         config.write_text(json.dumps({"auths": {"https://index.docker.io/v1/": {"auth": "YTpi"}}}))
+        project.write({"web": box(image=image, user="0"), "other": box()})
+        assert "would erase the login" in colleague.deploy(expect=1)
         project.write({"web": box(image=image), "other": box()})
-        assert "would erase the login" in colleague.deploy("--with-registry-auth", expect=1)
         assert "would erase the login" not in colleague.deploy("--dry-run")  # web is unchanged, and is not sent
 
         update = (*project.options, "service", "update", "--with-registry-auth", "--detach", "app_web")
@@ -150,7 +152,9 @@ def test_a_deploy_passes_on_the_registry_login_and_never_erases_a_stored_one(pro
         login = base64.b64encode(f"tester:{PASSWORD}".encode()).decode()
         project.environment["DOCKER_AUTH_CONFIG"] = json.dumps({"auths": {REGISTRY: {"auth": login}}})
         project.write({"web": box(image=image)})
-        assert login not in project.deploy("--with-registry-auth")
+        said = project.deploy("--with-registry-auth")
+        renewal = command_after(said, "renew that with:").split()[1:]
+        assert login not in said + project.run(*renewal).stderr
         assert pulls(image_id)
 
 

@@ -11,9 +11,10 @@ containers                        finds the container and the context for `exec`
 run/                              `run`, with a service for the one command
 deploy/                           `stack deploy`
 moves                             the tasks that a change of nodes moves
-volumes/                          keeps a task on the node that has its local volume
+volumes/                          the rules that keep a service on the node that has its local volume
+service_pins, node_pins           apply them to a change of services, and of nodes
 hazards                           the refusals that --accept-risk turns into warnings
-paused_updates                    the warning that a change resumes a paused update
+paused_updates                    the failed updates that a change would resume
 confirmation, waiting             the prompt before a change, and the wait after it
 patching, docker_cli              write a change through the API, or through the docker command
 """

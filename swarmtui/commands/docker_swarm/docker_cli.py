@@ -29,14 +29,17 @@ async def run_docker(
     quiet: bool = False,
     ignore: re.Pattern[str] | None = None,
     precondition: Precondition | None = None,
+    allows_lookups: bool = True,
 ) -> None:
     """Run docker and show its output and warnings. Raises CommandFailed or SwarmError.
 
     `quiet` hides the output, and `ignore` matches warnings to hide. Secret values in `specs` are redacted from errors.
     The command fails unless the `precondition` holds when it is about to change its first service.
+    Without `allows_lookups`, it cannot ask a registry about an image, and goes on without the answer.
     """
     async with context.swarm.docker_command() as relay:
         relay.precondition = precondition
+        relay.allows_lookups = allows_lookups
         with with_variable_logins(relay.environment) as environment:
             result = await docker_command.run_docker(
                 environment,

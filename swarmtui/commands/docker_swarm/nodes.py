@@ -17,9 +17,9 @@ from swarmtui.commands.docker_swarm.moves import (
     running_job_warnings,
     without_jobs_on,
 )
+from swarmtui.commands.docker_swarm.node_pins import NodePins, pin_before_node_change
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.docker_swarm.volumes.node_changes import NodePins, pin_before_node_change
 from swarmtui.commands.docker_swarm.waiting import retry_through_outages, wait_until
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.docker_text import demoted_text, promoted_text

@@ -1,10 +1,12 @@
-"""Warns that a change to a service on a Docker swarm resumes its paused update."""
+"""Finds the failed updates on a Docker swarm that a change would resume."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from swarmtui.commands.options.risk import Hazard
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.health.verdict import ServiceVerdict, judge_services
+from swarmtui.objects.records import Service
 
 
 def is_paused(service: Mapping[str, Any]) -> bool:
@@ -18,14 +20,24 @@ async def find_failed_updates(swarm: DockerSwarm, services: Iterable[Mapping[str
     if not paused_ids:
         return []
     snapshot = await swarm.snapshot(tasks=paused_ids)
-    paused_services = (service for service in snapshot.services if service.id in paused_ids)
+    # The snapshot no longer shows a pause that is over.
+    paused_services = (service for service in snapshot.services if service.id in paused_ids and _is_paused(service))
     verdicts = judge_services(paused_services, snapshot.tasks, snapshot.nodes)
     return [verdict.service.name for verdict in verdicts if not await _has_succeeded(swarm, verdict)]
 
 
-async def resumed_update_warnings(swarm: DockerSwarm, services: Iterable[Mapping[str, Any]]) -> list[str]:
-    names = await find_failed_updates(swarm, services)
-    return [f"this resumes the paused update of {name}, which can then not be rolled back" for name in names]
+def describe_resumption(name: str) -> str:
+    return f"this resumes the paused update of {name}, which can then not be rolled back"
+
+
+def resumption_hazard(name: str) -> Hazard:
+    """For a change that is not meant to repair the update. It would stop more of the last good tasks."""
+    advice = "first deploy a release that works, or end that update as status advises; see: swarmtui status"
+    return Hazard(describe_resumption(name), advice)
+
+
+def _is_paused(service: Service) -> bool:
+    return service.update_status is not None and service.update_status.state.is_paused
 
 
 async def _has_succeeded(swarm: DockerSwarm, verdict: ServiceVerdict) -> bool:

@@ -14,9 +14,14 @@ from swarmtui.commands.docker_swarm.docker_advice import advised_command
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.docker_swarm.hazards import review_hazards
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
-from swarmtui.commands.docker_swarm.paused_updates import is_paused, resumed_update_warnings
+from swarmtui.commands.docker_swarm.paused_updates import (
+    describe_resumption,
+    find_failed_updates,
+    is_paused,
+    resumption_hazard,
+)
 from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.docker_swarm.volumes.service_changes import PinnedChanges, pin_changes
+from swarmtui.commands.docker_swarm.service_pins import PinnedChanges, pin_changes
 from swarmtui.commands.docker_swarm.volumes.writing import CONSTRAINTS
 from swarmtui.commands.docker_swarm.waiting import wait_until_converged
 from swarmtui.commands.framework.command import Arguments, Context
@@ -35,7 +40,7 @@ from swarmtui.docker_swarm.redaction import redacted_error
 from swarmtui.engine.registry_login import image_registry
 from swarmtui.health.swarm_advice import rollback_refusal, rollback_warning
 from swarmtui.health.swarm_rollback import judge_rollback
-from swarmtui.objects.migrations import is_migration
+from swarmtui.objects.migrations import is_migration, may_be_migration
 from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Service
 
@@ -141,10 +146,11 @@ async def rollback(context: Context, arguments: Arguments) -> None:
 
 
 def _migration_hazards(service: Service) -> list[Hazard]:
-    if not is_migration(service):
+    if not may_be_migration(service):
         return []
+    kind = "is a migration, so" if is_migration(service) else "runs only once; if it is a migration,"
     problem = (
-        f"{service.name} is a migration, so a rollback runs the previous one again and undoes nothing, "
+        f"{service.name} {kind} a rollback runs the previous one again and undoes nothing, "
         "and the swarm can then look healthy on the old schema"
     )
     return [Hazard(problem, "deploy a corrected release instead")]
@@ -188,12 +194,13 @@ async def update(context: Context, arguments: Arguments) -> None:
         details = [*change.describe(), *cli_options]
         pinned = await pin_changes(context.swarm, [change], replaces_tasks=replaces_tasks)
         change = pinned.changes[service.name]
+        may_resume = replaces_tasks or arguments.get_flag("force") or not (options or login_options)
         await confirm(
             context,
             arguments,
             f"update {service.name}",
             details,
-            warnings=await _review_changes(context, arguments, pinned),
+            warnings=await _review_changes(context, arguments, pinned, may_resume=may_resume),
             effects=make_effects_callback(update_effect, arguments),
         )
         await pinned.write_first(context)
@@ -276,13 +283,19 @@ def _with_forced_update(change: SwarmChange) -> SwarmChange:
 
 
 async def _review_changes(
-    context: Context, arguments: Arguments, pinned: PinnedChanges, hazards: Sequence[Hazard] = ()
+    context: Context, arguments: Arguments, pinned: PinnedChanges, *, may_resume: bool = False
 ) -> list[str]:
-    """Return the warnings about what else the changes do. Raises CommandFailed for a hazard that is not accepted."""
+    """Return the warnings about what else the changes do. Raises CommandFailed for a hazard that is not accepted.
+
+    `may_resume` says that the command is meant to continue a failed update, or to replace it with a new release.
+    """
     changes = pinned.changes.values()
+    resumed = await find_failed_updates(context.swarm, (change.seen for change in changes))
+    hazards = [] if may_resume else list(map(resumption_hazard, resumed))
     lines = review_hazards(context, arguments, [*hazards, *pinned.findings.hazards])
     lines += pinned.findings.warnings
-    lines += await resumed_update_warnings(context.swarm, (change.seen for change in changes))
+    if may_resume:
+        lines += map(describe_resumption, resumed)
     for change in changes:
         if any(mode.endswith("Job") for mode in change.old_value(("Mode",))):
             lines.append(f"this runs the job {change.name} again")

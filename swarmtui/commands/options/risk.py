@@ -5,7 +5,7 @@ from typing import NamedTuple
 from swarmtui.commands.framework.command import flag
 
 ACCEPT_RISK = flag(
-    "--accept-risk", "For a Docker swarm: turn refusals about volumes, restrictions and rollbacks into warnings"
+    "--accept-risk", "For a Docker swarm: turn refusals about data, variables, restrictions and updates into warnings"
 )
 
 

@@ -66,7 +66,7 @@ def resolve_node(word: str, view: TargetView) -> NodeTarget:
 def find_service(word: str, services: Sequence[Service]) -> Service:
     """Find a service by name, ID or ID prefix. Raises UnknownTarget or AmbiguousTarget."""
     exact = [service for service in services if word in (service.name, service.id)]
-    matches = exact or [service for service in services if word and service.id.startswith(word)]
+    matches = exact or [service for service in services if targets.is_id_prefix(word, service.id)]
     if not matches:
         hint = _suggest_names(word, [service.name for service in services])
         raise UnknownTarget(f"no such service: {word or repr(word)}{hint}", service_name=word)
@@ -81,7 +81,7 @@ def find_node(word: str, nodes: Sequence[Node]) -> Node:
     if not exact:
         with as_command_errors():
             exact = targets.nodes_with_host_name(word, nodes)
-    matches = exact or [node for node in nodes if word and node.id.startswith(word)]
+    matches = exact or [node for node in nodes if targets.is_id_prefix(word, node.id)]
     if not matches:
         raise UnknownTarget(f"no such node: {word or repr(word)}{_suggest_names(word, [node.name for node in nodes])}")
     if len(matches) > 1:

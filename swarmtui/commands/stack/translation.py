@@ -8,6 +8,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.loading.cluster_files import ProjectTexts, read_project_texts
+from swarmtui.commands.options.risk import Hazard
 from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.project.cluster_file import InvalidClusterFile
@@ -16,6 +17,14 @@ from swarmtui.project.export.stack_file import SwarmFile, build_swarm_file
 from swarmtui.project.export.translation import Shell
 from swarmtui.project.naming import Naming, choose_project_name, cluster_name_for
 from swarmtui.project.stated_name import NAME_VARIABLE, compose_name, read_stated_name
+
+
+@attrs.frozen
+class UnsetVariable:
+    """A variable that a deploy reads as empty. If it only fills in `environment`, `uses` has each service and name."""
+
+    hazard: Hazard
+    uses: tuple[tuple[str, str], ...] = ()
 
 
 @attrs.frozen
@@ -31,6 +40,7 @@ class Translated:
     variables: Mapping[str, str] = attrs.field(repr=False)
     name: str
     former_names: frozenset[str]
+    unset_variables: tuple[UnsetVariable, ...] = ()  # found by `read_deployed_project`
 
 
 def translate_project(

@@ -7,22 +7,26 @@ Whether a deploy depends on a `.env` or on a variable is found out by translatin
 `.env` for another tool, or a variable of an inactive profile, is no reason to refuse.
 """
 
+import copy
 import os
 import re
 import shlex
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
+import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.options.risk import Hazard
 from swarmtui.commands.selection.files import COMPOSE_FILE, OVERRIDE_FILES, SEPARATOR
 from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.commands.stack.files import select_files
-from swarmtui.commands.stack.translation import Translated, translate_project
+from swarmtui.commands.stack.translation import Translated, UnsetVariable, translate_project
 from swarmtui.objects.stacks import check_stack_name
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.text_files import decode_text
@@ -34,23 +38,32 @@ TRIAL_VALUE = "unset"
 _REFERENCE = re.compile(r"\$\{?([A-Za-z_]\w*)")
 FILE_FLAGS = ("-c", "--compose-file")
 
+_Uses = tuple[tuple[str, str], ...]
+_Compare = Callable[[ResolvedProject], _Uses | None]
+"""Returns None if that project gives the same deploy, and otherwise the `uses` of an `UnsetVariable`."""
+
 
 def read_deployed_project(context: Context, arguments: Arguments) -> Translated:
-    """Translate the project for a deploy. Raises CommandFailed if it depends on something unnamed or unset."""
+    """Translate the project for a deploy. Raises CommandFailed if it depends on a file that nobody has named."""
     resolved = select_files(context, arguments)
     project = translate_project(context, arguments, resolved, to_deploy=True)
     is_stack_named = bool(arguments.get_text("stack"))
     stack = "" if is_stack_named else _name_for_stack(project)
 
-    def differs(other: ResolvedProject, skips_included_dot_envs: bool = False) -> bool:
+    def compare(other: ResolvedProject, skips_included_dot_envs: bool = False) -> _Uses | None:
         try:
             variant = translate_project(
                 context, arguments, other, to_deploy=True, skips_included_dot_envs=skips_included_dot_envs
             )
         except CommandFailed:
-            return True
+            return ()
         is_renamed = variant.name != project.name and not is_stack_named
-        return is_renamed or variant.file.tables != project.file.tables or variant.file.sources != project.file.sources
+        if is_renamed or variant.file.sources != project.file.sources:
+            return ()
+        return _compare_tables(project.file.tables, variant.file.tables)
+
+    def differs(other: ResolvedProject, skips_included_dot_envs: bool = False) -> bool:
+        return compare(other, skips_included_dot_envs) is not None
 
     refuse_unnamed_overrides(context, arguments, resolved, stack)
     _refuse_unnamed_dot_env(context, arguments, resolved, stack, differs)
@@ -59,15 +72,26 @@ def read_deployed_project(context: Context, arguments: Arguments) -> Translated:
             f"the deploy would take values from {', '.join(project.file.included_dot_envs)}, which nobody has named; "
             f"give its entry in include an env_file: that file, another, or {os.devnull}"
         )
-    unset_names = _find_used_variables(project.file.unset_variables, resolved, differs)
-    problems = [
-        *map(_describe_unset, unset_names),
-        *_find_gaps_in_named_env_files(resolved, differs),
-        *project.file.env_file_gaps,
-    ]
-    if problems:
-        raise CommandFailed("\n".join(problems))
-    return project
+    unset_variables = (
+        *_find_used_variables(project.file.unset_variables, resolved, compare),
+        *_find_gaps_in_named_env_files(resolved, compare),
+        *(UnsetVariable(_gap_hazard(gap)) for gap in project.file.env_file_gaps),
+    )
+    return attrs.evolve(project, unset_variables=unset_variables)
+
+
+def _compare_tables(tables: Mapping[str, Any], other: Mapping[str, Any]) -> _Uses | None:
+    if tables == other:
+        return None
+    uses = []
+    patched = copy.deepcopy(tables)
+    for key, service in patched["services"].items():
+        variables = service.get("environment", {})
+        for name, value in other["services"].get(key, {}).get("environment", {}).items():
+            if variables.get(name, value) != value:
+                variables[name] = value
+                uses.append((key, name))
+    return tuple(uses) if patched == other else ()
 
 
 def refuse_unnamed_overrides(
@@ -118,20 +142,21 @@ def _refuse_unnamed_dot_env(
 
 
 def _find_used_variables(
-    names: Collection[str], resolved: ResolvedProject, differs: Callable[[ResolvedProject], bool]
-) -> list[str]:
-    """Return those of the unset variables whose value would change the deploy."""
-    if not names or not differs(_with_trial_values(resolved, names)):
-        return []
-    if len(names) > VARIABLES_TRIED_MAX:
-        return sorted(names)
-    return [name for name in sorted(names) if differs(_with_trial_values(resolved, [name]))]
+    names: Collection[str], resolved: ResolvedProject, compare: _Compare
+) -> Iterator[UnsetVariable]:
+    """Yield those of the unset variables whose value would change the deploy."""
+    all_uses = compare(_with_trial_values(resolved, names)) if names else None
+    if all_uses is None:
+        return
+    for name in sorted(names):
+        uses = all_uses if len(names) > VARIABLES_TRIED_MAX else compare(_with_trial_values(resolved, [name]))
+        if uses is not None:
+            advice = f"set it in the shell or an --env-file, or write ${{{name}:-}} to leave it empty"
+            yield UnsetVariable(Hazard(f"variable {name} is not set", advice), uses)
 
 
-def _find_gaps_in_named_env_files(
-    resolved: ResolvedProject, differs: Callable[[ResolvedProject], bool]
-) -> Iterator[str]:
-    """Yield a message for each line that refers to an unset variable, if that changes the deploy.
+def _find_gaps_in_named_env_files(resolved: ResolvedProject, compare: _Compare) -> Iterator[UnsetVariable]:
+    """Yield each line that refers to an unset variable, if that changes the deploy.
 
     The variable is not named, because it is often the rest of a password that has a dollar sign.
     """
@@ -142,17 +167,17 @@ def _find_gaps_in_named_env_files(
         parsed = read_env_file(text, env_files.shell, variables)
         variables |= parsed.variables
         unset_names = set(_REFERENCE.findall(text)).difference(variables, env_files.shell)
-        if parsed.notes and differs(_with_trial_values(resolved, unset_names)):
-            yield from (f"{path.name}: {note}" for note in parsed.notes)
+        if parsed.notes and (uses := compare(_with_trial_values(resolved, unset_names))) is not None:
+            yield from (UnsetVariable(_gap_hazard(f"{path.name}: {note}"), uses) for note in parsed.notes)
+
+
+def _gap_hazard(note: str) -> Hazard:
+    return Hazard(note, "otherwise set that variable")
 
 
 def _with_trial_values(resolved: ResolvedProject, names: Iterable[str]) -> ResolvedProject:
     shell = {**resolved.variables.shell, **dict.fromkeys(names, TRIAL_VALUE)}
     return replace(resolved, variables=replace(resolved.variables, shell=shell))
-
-
-def _describe_unset(name: str) -> str:
-    return f"variable {name} is not set; set it in the shell or an --env-file, or write ${{{name}:-}} to leave it empty"
 
 
 def _named_files(context: Context, arguments: Arguments) -> Sequence[str]:

@@ -144,7 +144,7 @@ COMMANDS: tuple[Command, ...] = (
             flag("--dry-run", "With --docker: show what would change, and change nothing"),
             flag("--ordered", "Ignored; a deploy follows depends_on by default"),
             flag("--no-ordered", "With --docker: send all services at once, without waiting for depends_on"),
-            flag("--with-registry-auth", "With --docker: also send unchanged services, to renew their registry login"),
+            flag("--with-registry-auth", "With --docker: say how to renew the registry login of unchanged services"),
             option(
                 "--resolve-image",
                 "With --docker: when to pin an image's digest",

@@ -191,7 +191,7 @@ def test_a_paused_update_says_if_the_migration_has_completed(shell, fake_swarm, 
 
     service["Spec"]["Labels"][MIGRATION_LABEL] = "true"
     service["Spec"]["TaskTemplate"]["ContainerSpec"]["Healthcheck"] = {"Test": ["NONE"]}
-    said = shell("--write restart solo", expect=0 if end == "complete" else 1).err
+    said = shell("--write service update --force solo", expect=0 if end == "complete" else 1).err
     assert ("solo has completed" in said) is (end == "complete")
 
 
@@ -317,8 +317,8 @@ def test_the_rollback_of_a_real_global_service_without_tasks_returns(real_shell,
     ("line", "warning"),
     [
         ("drain n1", "solo will stay down"),
-        ("service scale -d solo=0", "this stops every running task of solo"),
-        pytest.param("restart solo", "this resumes the paused update of solo", marks=pytest.mark.slow),
+        ("service scale -d --accept-risk solo=0", "this stops every running task of solo"),
+        pytest.param("restart --accept-risk solo", "this resumes the paused update of solo", marks=pytest.mark.slow),
         ("service update -d --force solo", "this resumes the paused update of solo"),
         ("service rm solo", "this stops the tasks of solo, and cannot be undone"),
         ("stack rm shop", "this stops the tasks of stack shop, and cannot be undone"),
@@ -342,3 +342,24 @@ def test_a_warning_is_printed_if_no_question_is_asked(shell, fake_swarm, line, w
 def test_a_harmless_change_prints_no_warning(shell):
     for line in ("service scale -d solo=2", "service update -d --force solo", "drain n4"):
         assert shell(f"--write {line}").err == "", line
+
+
+@pytest.mark.parametrize("line", ["scale -d {service}=0", "restart {service}", "service rm {service}", "drain {node}"])
+def test_a_short_word_selects_nothing_by_its_id(shell, fake_swarm, line):
+    service_id = fake_swarm.find("services", "solo")["ID"]
+    node_id = fake_swarm.find("nodes", "n4")["ID"]
+    assert "no such" in shell("--write " + line.format(service=service_id[:3], node=node_id[:3]), expect=1).err
+    assert not writes(fake_swarm)
+    if not line.startswith("restart"):  # that would wait
+        shell("--write " + line.format(service=service_id[:4], node=node_id[:4]))
+
+
+@pytest.mark.parametrize(("condition", "code"), [("none", 1), ("on-failure", 0)])
+def test_a_service_that_is_never_restarted_may_be_a_migration_and_is_not_rolled_back(
+    shell, fake_swarm, condition, code
+):
+    service = fake_swarm.find("services", "solo")
+    service["Spec"]["TaskTemplate"]["RestartPolicy"] = {"Condition": condition}
+    shell("--write service update -d --force solo")
+    assert ("if it is a migration" in shell("--write service rollback -d solo", expect=code).err) is bool(code)
+    shell("--write service rollback -d --accept-risk solo")

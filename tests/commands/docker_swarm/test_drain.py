@@ -81,3 +81,13 @@ def test_a_global_jobs_task_that_was_never_assigned_is_not_on_the_node(shell, fa
     said = shell(f"{WAIT} --timeout 0.1s n4").err
     assert "keeps running" not in said
     assert said.endswith("no tasks are left on n4\n")
+
+
+@pytest.mark.parametrize(("architecture", "is_stranded"), [("arm64", True), ("amd64", False), ("", False)])
+def test_a_service_whose_image_suits_no_other_node_is_said_to_stay_down(shell, fake_swarm, architecture, is_stranded):
+    fake_swarm.find("nodes", "n1")["Description"]["Platform"]["Architecture"] = "aarch64"
+    platforms = [{"OS": "windows", "Architecture": "amd64"}, {"OS": "linux", "Architecture": architecture}]
+    fake_swarm.find("services", "solo")["Spec"]["TaskTemplate"]["Placement"] = {"Platforms": platforms}
+    said = shell("--write drain n1").err
+    assert ("solo will stay down" in said) is is_stranded
+    assert ("until a task has started on another node" in said) is not is_stranded

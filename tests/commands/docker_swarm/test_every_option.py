@@ -202,6 +202,7 @@ def swarm(fake_swarm, monkeypatch, tmp_path):
     stack_files.write({"web": stack_files.WEB | {"depends_on": ["db"]}, "db": stack_files.WEB}, "ordered.yaml")
     stack_files.write({"web": stack_files.WEB | {"deploy": {"replicas": 5}}}, "unchanged.yaml")
     stack_files.as_deployed_from_file(fake_swarm, "shop_web")
+    (fake_swarm.config / "config.json").write_text('{"auths": {"https://index.docker.io/v1/": {"auth": "YTpi"}}}')
     return fake_swarm
 
 

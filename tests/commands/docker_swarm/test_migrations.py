@@ -12,7 +12,7 @@ from swarmtui.health.verdict import find_troubles
 from swarmtui.objects.migrations import MIGRATION_LABEL
 from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, write
 from tests.commands.docker_swarm.stack_files import shell as shell
-from tests.docker_swarm.listed_objects import ON_FAILURE, PORTS, service_json, task, verdict
+from tests.docker_swarm.listed_objects import JUST_STARTED, ON_FAILURE, PORTS, service_json, task, verdict
 
 NEVER = {"Condition": "none"}
 OLD_RUN = task("old", "complete", "shutdown", is_current=False)
@@ -58,7 +58,7 @@ def test_a_failed_migration_gets_its_logs_and_no_rollback(policy):
         (updated("paused"), []),
         (updated("paused", RestartPolicy=ON_FAILURE), []),  # a worker, which only resembles a migration
         (updated("paused", RestartPolicy=ON_FAILURE, ports=PORTS), []),
-        (updated("paused", RestartPolicy=ON_FAILURE), [task("serving", slot=2, is_current=False)]),
+        (updated("paused", RestartPolicy=ON_FAILURE), [task("serving", slot=2, is_current=False) | JUST_STARTED]),
     ],
 )
 def test_a_server_is_still_rolled_back(service, other_tasks):

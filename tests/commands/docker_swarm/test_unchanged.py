@@ -1,6 +1,7 @@
 """A deploy does not send a service that has its spec already."""
 
 import copy
+import json
 
 import pytest
 
@@ -45,11 +46,58 @@ def test_a_retry_fails_while_the_update_is_paused_and_does_not_resume_it(shell, 
     assert not updates(fake_swarm)
 
 
-@pytest.mark.parametrize(("state", "is_sent"), [("completed", True), ("rollback_completed", True), ("updating", False)])
-def test_a_login_is_renewed_only_once_the_update_has_finished(shell, fake_swarm, web, state, is_sent):
-    web["UpdateStatus"] = {"State": state}
+@pytest.mark.parametrize("has_login", [True, False])
+def test_a_login_is_no_reason_to_send_a_service(shell, fake_swarm, has_login):
+    logins = {"https://index.docker.io/v1/": {"auth": "YTpi"}} if has_login else {}
+    (fake_swarm.config / "config.json").write_text(json.dumps({"auths": logins}))
     said = shell(f"{DEPLOY} --detach --with-registry-auth").err
-    assert ("send shop_web again to renew its login" in said) is bool(updates(fake_swarm)) is is_sent
+    assert ("--write service update --with-registry-auth shop_web" in said) is has_login
+    assert not updates(fake_swarm)
+
+
+@pytest.mark.parametrize("state", ["paused", "rollback_paused"])
+def test_a_pause_is_over_once_every_replica_has_long_run_the_current_spec(shell, fake_swarm, web, state):
+    web["UpdateStatus"] = {"State": state, "StartedAt": now()}
+    fake_swarm.clock_ahead_s = 60
+    assert "stack shop is healthy" in shell(DEPLOY).out
+    assert "HEALTHY" in shell("status").out
+    assert not shell("--write scale -d shop_web=4").err
+
+
+@pytest.mark.parametrize(
+    ("line", "is_refused"),
+    [
+        ("scale -d shop_web=4", True),
+        ("restart shop_web", True),
+        ("service update -d --replicas 4 shop_web", True),
+        ("service update -d --label-add team=shop shop_web", True),
+        ("stack deploy -d --resolve-image never -c scaled.yaml", True),
+        ("service update -d shop_web", False),
+        ("service update -d --force shop_web", False),
+        ("service update -d --env-add FIXED=1 shop_web", False),
+        ("stack deploy -d --resolve-image never -c fixed.yaml", False),
+    ],
+)
+def test_only_a_command_that_is_meant_to_resumes_a_failed_update(shell, fake_swarm, web, line, is_refused):
+    web["UpdateStatus"] = {"State": "paused", "StartedAt": now()}
+    fake_swarm.clock_ahead_s = 60
+    fake_swarm.set_task(fake_swarm.tasks_of("shop_web")[0], "failed")
+    network = {"Id": "n", "Name": "shop_default", "Scope": "local"}
+    fake_swarm.intercept = lambda request: (200, network) if "/networks/" in request.path else None
+    write({"web": WEB | {"deploy": {"replicas": 4}}}, "scaled.yaml")
+    write({"web": WEB | {"image": "box:2"}}, "fixed.yaml")
+    assert "this resumes the paused update of shop_web" in shell(f"--write {line}", expect=int(is_refused)).err
+    assert bool(updates(fake_swarm)) is not is_refused
+
+
+@pytest.mark.parametrize(
+    ("image", "is_reset"), [("box:debug", True), ("other/box:1", True), (f"box:1@sha256:{'a' * 64}", False)]
+)
+def test_an_image_that_was_set_by_hand_is_replaced_without_asking_a_registry(shell, fake_swarm, web, image, is_reset):
+    web["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] = image
+    assert (f"Image: {image} -> box:1" in shell(f"{DEPLOY} --detach").err) is is_reset
+    assert web["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] == ("box:1" if is_reset else image)
+    assert not any(request.path.startswith("/distribution") for request in fake_swarm.requests)
 
 
 @pytest.mark.parametrize(

@@ -131,6 +131,18 @@ def test_only_an_unset_variable_that_reaches_the_swarm_is_refused(shell):
     assert "not set" not in shell(DRY_RUN).err
 
 
+@pytest.mark.parametrize(
+    ("deployed", "keys", "code"),
+    [(["SMTP="], {}, 0), (["SMTP=mail"], {}, 1), ([], {}, 1), (["SMTP="], {"user": "app${SMTP_HOST}"}, 1)],
+)
+def test_an_unset_variable_passes_if_its_value_is_deployed_as_empty(shell, fake_swarm, deployed, keys, code):
+    for template in templates(fake_swarm):
+        template["ContainerSpec"]["Env"] = deployed
+    write({"web": WEB | {"image": "box:2", "environment": {"SMTP": "${SMTP_HOST}"}} | keys})
+    assert ("SMTP_HOST is not set" in shell(DRY_RUN, expect=code).err) is bool(code)
+    assert ("SMTP_HOST is not set" in shell(f"{DRY_RUN} --accept-risk").err) is bool(code)
+
+
 def test_an_unset_variable_in_a_services_env_file_is_refused_without_its_name(shell):
     write({"web": WEB | {"env_file": "web.env"}})
     write_text("web.env", "PASSWORD=ab$hunter2\n")

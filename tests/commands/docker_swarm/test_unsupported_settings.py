@@ -21,10 +21,11 @@ NEW = {"device": ":/new"}
         ("services", WEB | STEPS, "its pre_start steps", "pre_start is left out"),
         ("services", WEB | {"x-swarmtui": STEPS}, "its pre_start steps", "pre_start is left out"),
         ("services", WEB | {"x-swarmtui": {"schedule": "@daily"}}, "it on its schedule", "Docker has no schedules"),
+        ("services", {"command": ["work"]}, "a process", "it is a process"),
         ("jobs", NIGHTLY, "it on its schedule", "does not run Compose's jobs"),
     ],
 )
-def test_steps_and_schedules_are_refused_but_exported(shell, fake_swarm, table, definition, refusal, note):
+def test_steps_schedules_and_processes_are_refused_but_exported(shell, fake_swarm, table, definition, refusal, note):
     def write_extra(**keys):
         tables = {"services": {"web": WEB | {"pre_start": []}}, "jobs": {}}
         tables[table]["extra"] = definition | keys

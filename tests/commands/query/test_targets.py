@@ -24,8 +24,8 @@ from tests.commands.fakes import FakeCluster
 @pytest.fixture
 def busy(cluster: FakeCluster) -> FakeCluster:
     for id, name, mode in (
-        ("svcweb", "web", ReplicatedMode(2)),
-        ("svcapi", "api", ReplicatedMode(1)),
+        ("svc0web", "web", ReplicatedMode(2)),
+        ("svc0api", "api", ReplicatedMode(1)),
         ("g", "agent", GlobalMode()),
     ):
         cluster.write(Create(Service(id=id.ljust(25, "0"), spec=ServiceSpec(name, mode=mode))))
@@ -46,7 +46,7 @@ async def test_targets_resolve_by_name_id_prefix_and_role(busy):
     assert resolve("follower", view).name == "n2"
     assert resolve("worker", view).name == "n4"
     assert isinstance(resolve("web", view), ServiceTarget)
-    assert isinstance(resolve("svcw", view), ServiceTarget)
+    assert isinstance(resolve("svc0w", view), ServiceTarget)
     task = resolve("web.2", view)
     assert isinstance(task, TaskTarget)
     assert (task.task.slot, task.node_name, task.name) == (2, "n2", "web.2")
@@ -62,8 +62,8 @@ async def test_a_slot_resolves_to_its_live_task(busy):
 
 
 async def test_an_ambiguous_target_is_refused_with_its_matches(busy):
-    with pytest.raises(AmbiguousTarget, match=r"svc is ambiguous \(2 matches found\): service web .*service api"):
-        resolve("svc", await busy.view())
+    with pytest.raises(AmbiguousTarget, match=r"svc0 is ambiguous \(2 matches found\): service web .*service api"):
+        resolve("svc0", await busy.view())
     busy.write(Create(Service(id="x" * 25, spec=ServiceSpec("n2"))))
     view = await busy.view()
     with pytest.raises(AmbiguousTarget, match=r"node n2 .*service n2 .*; use node/n2 or service/n2$"):
@@ -109,10 +109,10 @@ async def test_a_role_that_no_running_node_has_is_refused(busy):
 
 async def test_find_service_and_find_node_accept_only_unique_prefixes(busy):
     services, nodes = busy.store.all(Service), busy.store.all(Node)
-    assert find_service("svcw", services).name == "web"
+    assert find_service("svc0w", services).name == "web"
     assert find_node("node3", nodes).name == "n3"
     with pytest.raises(AmbiguousTarget):
-        find_service("svc", services)
+        find_service("svc0", services)
     with pytest.raises(AmbiguousTarget):
         find_node("node", nodes)
     with pytest.raises(UnknownTarget, match="no such service: webb; did you mean web"):

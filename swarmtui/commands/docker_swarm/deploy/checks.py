@@ -4,13 +4,14 @@ Docker ignores changes to an existing network or volume. That is a hazard if the
 another place for the data, and otherwise a warning.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from swarmtui.commands.docker_swarm.deploy.diff import ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, external_name
 from swarmtui.commands.docker_swarm.deploy.preview import Preview
 from swarmtui.commands.options.risk import Hazard
+from swarmtui.commands.stack.translation import UnsetVariable
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.specs import read_ports
 from swarmtui.docker_swarm.validation import network_refusals, service_refusals
@@ -55,11 +56,12 @@ def placement_warnings(spec: Json, nodes: Collection[Node]) -> Iterator[str]:
 
 
 def check_unsupported_runs(plan: DeployPlan, file: SwarmFile) -> None:
-    """Add an error for each step or schedule that a swarm would never run."""
+    """Add an error for each step, schedule or process that a swarm would never run."""
     leave_out = "leave it out of the deploy with a profile, or move it to another file"
     reasons = {
         "pre_start": "Docker Swarm would not run its pre_start steps; move them to a service that it awaits with "
         f"the condition service_completed_successfully, or {leave_out}",
+        "image": f"Docker Swarm would not run a process; give it an image, or {leave_out}",
         "schedule": f"Docker Swarm would not run it on its schedule; {leave_out}",
     }
     plan.errors += [f"{service}: {reasons[key]}" for service, key in file.unsupported_runs]
@@ -71,14 +73,41 @@ def check_emptied_variables(plan: DeployPlan, services: Mapping[str, Json], shel
     `services` are the swarm's, unredacted and by name.
     """
     for key, service in plan.tables["services"].items():
-        deployed = JsonFields(services.get(plan.full_name(key), {}))
-        pairs = deployed["Spec"]["TaskTemplate"]["ContainerSpec"].text_list("Env")
+        pairs = deployed_variables(services.get(plan.full_name(key), {}))
         for name, value in service.get("environment", {}).items():
             if value == "" and shell.get(name) and f"{name}={shell[name]}" in pairs:
                 plan.errors.append(
                     f"{key}: {name} is empty in the file, but the deployed service has this shell's value; "
                     f"to keep that, write ${{{name}}} as its value; to empty it, unset it in the shell"
                 )
+
+
+def check_unset_variables(plan: DeployPlan, unset: Iterable[UnsetVariable], services: Mapping[str, Json]) -> None:
+    """Add a hazard for each variable that is not set, unless the services have the values that result already."""
+
+    def is_deployed(key: str, name: str) -> bool:
+        value = plan.tables["services"][key]["environment"][name]
+        return f"{name}={value}" in deployed_variables(services.get(plan.full_name(key), {}))
+
+    for variable in unset:
+        if not variable.uses or not all(is_deployed(key, name) for key, name in variable.uses):
+            plan.hazards.append(variable.hazard)
+
+
+def check_rewritten_variables(plan: DeployPlan, file: SwarmFile, services: Mapping[str, Json]) -> None:
+    """Add a hazard for each unquoted number that is deployed in Docker's spelling. It may be a password in use."""
+    for (key, name), text in file.docker_readings.items():
+        if f"{name}={text}" in deployed_variables(services.get(plan.full_name(key), {})):
+            plan.hazards.append(
+                Hazard(
+                    f"{key}: {name} would change, because Docker has rewritten its unquoted value in an earlier deploy",
+                    "put the value that it should have in quotes",
+                )
+            )
+
+
+def deployed_variables(service: Json) -> tuple[str, ...]:
+    return JsonFields(service)["Spec"]["TaskTemplate"]["ContainerSpec"].text_list("Env")
 
 
 def check_networks(plan: DeployPlan, created: Sequence[tuple[str, str]]) -> None:

@@ -6,9 +6,10 @@ from typing import Any
 
 import trio
 
-from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
+from swarmtui.commands.docker_swarm.deploy.plan import IMAGE_LABEL, DeployPlan, get_labels
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import SwarmRefused, SwarmUnreachable
+from swarmtui.docker_swarm.image_reference import is_same_image
 from swarmtui.engine.registry_login import DOCKER_HUB, Login, image_registry, read_registry_login
 
 _NEEDS_LOGIN = re.compile("credentials|unauthorized|authentication|denied", re.IGNORECASE)  # in a registry's refusal
@@ -62,7 +63,7 @@ async def check_images(plan: DeployPlan, swarm: DockerSwarm, built: Collection[s
             continue
         problem = f"{key}: the swarm cannot pull {image} ({refusal})"
         deployed_service = deployed.get(plan.full_name(key))
-        image_in_use = deployed_service["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] if deployed_service else ""
+        image_in_use = _image_of(deployed_service) if deployed_service else ""
         is_unchanged = bool({image, f"{image}:latest"} & {image_in_use, image_in_use.partition("@")[0]})
         # --with-registry-auth applies to the whole stack. It erases a stored login for which the user has none.
         may_lose_login = is_unchanged and plan.sends_logins and may_have_login(image_in_use, refusal)
@@ -82,6 +83,36 @@ async def check_images(plan: DeployPlan, swarm: DockerSwarm, built: Collection[s
             plan.errors.append(
                 f"{problem}; push it or run docker login, or use --resolve-image never if the nodes have it"
             )
+
+
+def find_images_set_by_hand(plan: DeployPlan) -> set[str]:
+    """Return the services that run another image than the file's, although their label says that they have it.
+
+    Unless it looks every image up, the docker command trusts that label, and keeps the image that the service has.
+    """
+    deployed = plan.stack_objects("services")
+    names = set()
+    for key, service in plan.tables["services"].items():
+        name = plan.full_name(key)
+        image = service.get("image", "")
+        is_trusted = name in deployed and get_labels(deployed[name]).get(IMAGE_LABEL) == image
+        if is_trusted and not is_same_image(image, _image_of(deployed[name])):
+            names.add(name)
+    return names
+
+
+async def login_renewal_warnings(unsent: Mapping[str, Any], registries: Registries) -> list[str]:
+    """Say how each of these services, by name, gets the user's login. To send it would overwrite its rollback."""
+    return [
+        f"{name} is unchanged, so it keeps its login; "
+        f"renew that with: swarmtui service update --with-registry-auth {name}"
+        for name, service in sorted(unsent.items())
+        if (await registries.get_login(_image_of(service))).header
+    ]
+
+
+def _image_of(service: Mapping[str, Any]) -> str:
+    return str(service["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"])
 
 
 def may_have_login(image_in_use: str, refusal: str) -> bool:

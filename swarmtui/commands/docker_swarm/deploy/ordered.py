@@ -6,8 +6,6 @@ keep their tasks, their spec and the spec that a rollback returns to.
 
 from collections.abc import Collection, Sequence
 
-import attrs
-
 from swarmtui.commands.docker_swarm.deploy.gate import Gate
 from swarmtui.commands.docker_swarm.deploy.images import Registries
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
@@ -88,7 +86,7 @@ async def _send_stage(
     to_send = set(names).difference(prepared.release.unsent)
     if not is_first:
         with result_on_failure(context, arguments, plan.stack, Rollout(earlier, (*names, *later))):
-            await _check_images_unchanged(context, arguments, prepared, _with_only(plan, to_send))
+            await _check_images_unchanged(context, arguments, prepared, plan.with_only(to_send))
             await watch.record_earlier_tasks()
             to_send = await _check_stage(context, prepared, watch, to_send)
     rollout = Rollout(earlier, later)  # Docker may accept any part of this stage
@@ -106,7 +104,7 @@ async def _send_stage(
         if not is_first:
             await _send_later_stage(context, arguments, prepared, watch, to_send)
         elif to_send:
-            await send_services(context, arguments, _with_only(plan, to_send), prepared.preview)
+            await send_services(context, arguments, plan.with_only(to_send), prepared.preview)
 
 
 async def _check_stage(context: Context, prepared: CheckedDeploy, watch: StackWatch, names: set[str]) -> set[str]:
@@ -137,18 +135,13 @@ async def _send_later_stage(
 
     while names:
         try:
-            await send_services(context, arguments, _with_only(prepared.plan, names), prepared.preview, is_still_due)
+            await send_services(context, arguments, prepared.plan.with_only(names), prepared.preview, is_still_due)
             return
         except CommandFailed:
             remaining = await _check_stage(context, prepared, watch, names)
             if remaining == names:
                 raise
             names = remaining
-
-
-def _with_only(plan: DeployPlan, names: Collection[str]) -> DeployPlan:
-    services = {key: service for key, service in plan.tables["services"].items() if plan.full_name(key) in names}
-    return attrs.evolve(plan, tables=plan.tables | {"services": services})
 
 
 async def _check_images_unchanged(

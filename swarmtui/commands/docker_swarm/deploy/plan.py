@@ -19,6 +19,7 @@ from swarmtui.project.export.conversions import Conversion
 from swarmtui.project.export.mounts import is_bind, mount_source, mount_target, volume_key
 from swarmtui.project.export.stack_file import SwarmFile
 
+IMAGE_LABEL = "com.docker.stack.image"  # the docker command records the image of the file there
 PORT_DIGITS_MAX = 5
 BUILT_IN_NETWORKS = ("host", "bridge", "none")
 AT_ONCE_ADVICE = "send all services at once with --no-ordered"
@@ -53,6 +54,7 @@ class DeployPlan:
     errors_if_sent: dict[str, str] = attrs.field(factory=dict)  # by service; they do not apply to an unchanged one
     removals: list[tuple[str, Mapping[str, Any]]] = attrs.field(factory=list)  # kind and JSON
     sends_logins: bool = False  # whether docker is run with --with-registry-auth
+    reset_images: Collection[str] = ()  # the services whose image was set by hand, and which get the file's again
     stages: list[Stage] = attrs.field(factory=list)
 
     @property
@@ -64,6 +66,11 @@ class DeployPlan:
     def full_name(self, key: str) -> str:
         """Return the name that the swarm has for a key of the file: `shop_web` for `web`."""
         return prefix_of(self.stack) + key
+
+    def with_only(self, names: Collection[str]) -> DeployPlan:
+        """Return the plan with only these services in its stack file."""
+        services = {key: service for key, service in self.tables["services"].items() if self.full_name(key) in names}
+        return attrs.evolve(self, tables=self.tables | {"services": services})
 
     def stages_after(self, name: str) -> int:
         """Return how many stages follow that of the service."""

@@ -10,7 +10,9 @@ import attrs
 from swarmtui.commands.docker_swarm.deploy.checks import (
     check_emptied_variables,
     check_networks,
+    check_rewritten_variables,
     check_specs,
+    check_unset_variables,
     check_unsupported_runs,
     check_volume_subpaths,
     placement_warnings,
@@ -23,7 +25,12 @@ from swarmtui.commands.docker_swarm.deploy.diff import (
     read_deployed_stack,
     without_replacements,
 )
-from swarmtui.commands.docker_swarm.deploy.images import Registries, check_images
+from swarmtui.commands.docker_swarm.deploy.images import (
+    Registries,
+    check_images,
+    find_images_set_by_hand,
+    login_renewal_warnings,
+)
 from swarmtui.commands.docker_swarm.deploy.migrations import (
     check_migrations,
     find_running_jobs,
@@ -50,9 +57,9 @@ from swarmtui.commands.docker_swarm.deploy.send import (
     preview_services,
 )
 from swarmtui.commands.docker_swarm.deploy.stages import plan_stages
-from swarmtui.commands.docker_swarm.deploy.unchanged import find_login_renewals, find_unchanged
+from swarmtui.commands.docker_swarm.deploy.unchanged import find_unchanged, is_new_release
 from swarmtui.commands.docker_swarm.deploy.volumes import add_pins, check_volumes, plan_pin_writes
-from swarmtui.commands.docker_swarm.paused_updates import find_failed_updates, resumed_update_warnings
+from swarmtui.commands.docker_swarm.paused_updates import describe_resumption, find_failed_updates, resumption_hazard
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Failure, Note
@@ -103,7 +110,9 @@ async def prepare_deploy(
             plan.warnings += docker_warnings(preview)
             check_migrations(plan, project.file, preview.specs)
             check_specs(plan, preview, version_numbers(swarm.api_version))
-            unsent = _choose_unsent(arguments, project, plan, diffs, deployed).union(pins.only_pinned)
+            unsent = _choose_unsent(project, plan, diffs, deployed).union(pins.only_pinned)
+            if arguments.get_flag("with_registry_auth"):
+                plan.warnings += await login_renewal_warnings({name: services[name] for name in unsent}, registries)
             paused = await _check_earlier_updates(swarm, plan, diffs, deployed, unsent)
             diffs = without_replacements(diffs, unsent)
             plan.errors += [error for name, error in plan.errors_if_sent.items() if name not in unsent]
@@ -127,26 +136,24 @@ async def prepare_deploy(
     raise CommandFailed(f"cannot deploy stack {plan.stack}; nothing was changed")
 
 
-def _choose_unsent(
-    arguments: Arguments, project: Translated, plan: DeployPlan, diffs: Sequence[ServiceDiff], deployed: Deployed
-) -> set[str]:
+def _choose_unsent(project: Translated, plan: DeployPlan, diffs: Sequence[ServiceDiff], deployed: Deployed) -> set[str]:
     """Return the services that the deploy leaves alone, and add the exceptions to the rule to its diff."""
     running_jobs = find_running_jobs(plan, project.file, diffs, deployed)
     plan.changes += [f"wait for the run of {name} that is under way" for name in sorted(running_jobs)]
-    renewals = find_login_renewals(diffs, deployed) if arguments.get_flag("with_registry_auth") else set()
-    plan.changes += [
-        f"send {name} again to renew its login, which overwrites the spec that a rollback returns to"
-        for name in sorted(renewals)
-    ]
-    return running_jobs | (find_unchanged(diffs) - renewals)
+    return running_jobs | find_unchanged(diffs)
 
 
 async def _check_earlier_updates(
     swarm: DockerSwarm, plan: DeployPlan, diffs: Sequence[ServiceDiff], deployed: Deployed, unsent: Collection[str]
 ) -> list[str]:
     """Warn of the updates that are paused or have stalled, and return the paused ones that the deploy leaves alone."""
-    sent_services = (service for name, service in deployed.services.items() if name not in unsent)
-    plan.warnings += await resumed_update_warnings(swarm, sent_services)
+    for diff in diffs:
+        if diff.name in deployed.services and diff.name not in unsent:
+            resumed = await find_failed_updates(swarm, [deployed.services[diff.name]])
+            if is_new_release(diff):
+                plan.warnings += map(describe_resumption, resumed)
+            else:
+                plan.hazards += map(resumption_hazard, resumed)
     plan.warnings += map(repeated_deploy_warning, await find_stalled_updates(swarm, diffs, deployed))
     paused = sorted(await find_failed_updates(swarm, (deployed.services[name] for name in unsent)))
     plan.warnings += [
@@ -180,6 +187,9 @@ async def _make_plan(
     existing["networks"] = {network["Name"]: network for network in networks if network["Scope"] == "swarm"}
 
     plan = DeployPlan(stack, unescape_dollars(file.tables), existing, warnings=list(file.notes))
+    check_unset_variables(plan, project.unset_variables, services)
+    if plan.hazards and not arguments.get(ACCEPT_RISK):  # the other checks would only report its consequences
+        raise CommandFailed("\n".join(hazard.refusal for hazard in plan.hazards))
     plan.conversions += file.conversions
     keep_order_of_mounts(plan)
     if not arguments.get_text("stack"):
@@ -191,11 +201,13 @@ async def _make_plan(
     plan.hazards += restriction_hazards(file)
     check_unsupported_runs(plan, file)
     check_emptied_variables(plan, services, context.place.environment)
+    check_rewritten_variables(plan, file, services)
     values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=should_prune)
     logins = [await registries.get_login(service.get("image", "")) for service in plan.tables["services"].values()]
     plan.sends_logins = any(login.header for login in logins)
     if arguments.get_text("resolve_image") != "never":
         await check_images(plan, swarm, file.built_services, registries)
+    plan.reset_images = find_images_set_by_hand(plan)
     if built := ", ".join(sorted(file.built_services - file.omitted_services)):
         plan.warnings.append(f"{built}: a deploy does not build images; after a change, run: swarmtui build --push")
     if warning := await swarm.client_warning():

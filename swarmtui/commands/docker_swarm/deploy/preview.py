@@ -16,7 +16,7 @@ import trio
 from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, HttpRequest, Response
 from swarmtui.commands.docker_api.server import ApiConnection
 from swarmtui.commands.docker_swarm.deploy.images import Registries
-from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
+from swarmtui.commands.docker_swarm.deploy.plan import IMAGE_LABEL, DeployPlan, get_labels
 from swarmtui.commands.docker_swarm.deploy.secrets import NewSwarmValue
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.docker_command import run_docker
@@ -87,7 +87,7 @@ class _Recorder:
             case "GET", "info":
                 return Response(MANAGER_INFO)
             case "GET", "services":
-                return Response(list(self._plan.stack_objects("services").values()))
+                return Response(list(map(self._as_listed, self._plan.stack_objects("services").values())))
             case "GET", "secrets" | "configs" as kind:
                 return Response([_stub_json(name) for name in self._names[kind]])
             case "GET", "secrets" | "configs" as kind, name if name in self._names[kind]:
@@ -110,6 +110,13 @@ class _Recorder:
             case "POST", "secrets" | "configs", _, "update":
                 return Response({})
         raise ApiError(f"{request.path} was not found", HTTPStatus.NOT_FOUND)
+
+    def _as_listed(self, service: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Leave out an image label that is wrong, so that docker posts what `send_services` makes it post."""
+        if service["Spec"]["Name"] not in self._plan.reset_images:
+            return service
+        labels = {key: value for key, value in get_labels(service).items() if key != IMAGE_LABEL}
+        return {**service, "Spec": {**service["Spec"], "Labels": labels}}
 
     async def _answer_read(self, path: str, query: Mapping[str, str]) -> Any:
         try:

@@ -104,24 +104,37 @@ async def prune(context: Context, arguments: Arguments, plan: DeployPlan) -> Non
 async def send_services(
     context: Context, arguments: Arguments, plan: DeployPlan, preview: Preview, precondition: Precondition | None = None
 ) -> None:
-    options = ["--with-registry-auth"] if plan.sends_logins else []
+    """Send the plan's services. Only with `--resolve-image always` does docker replace an image that was set by hand.
+
+    So those services are sent apart, with that option. If the user has chosen `never`, their lookups are cut off.
+    """
+    resolve = _resolve_option(arguments)
+    names = set(map(plan.full_name, plan.tables["services"]))
+    reset_names = names.intersection(plan.reset_images) if resolve != "always" else set()
     shown_warnings = map(re.escape, docker_warnings(preview))
-    await run_docker(
-        context,
-        _docker_arguments(arguments, plan, *options),
-        specs=list(preview.specs.values()),
-        stdin=_file_for_docker(plan),
-        quiet=arguments.get_flag("quiet"),
-        ignore=re.compile("|".join([_REDUNDANT_WARNINGS.pattern, *shown_warnings])),
-        precondition=precondition,
-    )
+    ignore = re.compile("|".join([_REDUNDANT_WARNINGS.pattern, *shown_warnings]))
+    options = ["--with-registry-auth"] if plan.sends_logins else []
+    for part_names, part_resolve in ((names - reset_names, resolve), (reset_names, "always")):
+        if not part_names:
+            continue
+        await run_docker(
+            context,
+            _docker_arguments(plan, part_resolve, *options),
+            specs=list(preview.specs.values()),
+            stdin=_file_for_docker(plan.with_only(part_names)),
+            quiet=arguments.get_flag("quiet"),
+            ignore=ignore,
+            precondition=precondition,
+            allows_lookups=resolve != "never",
+        )
+        precondition = None  # it would take the first part for the work of another deploy
 
 
 async def preview_services(
     context: Context, arguments: Arguments, plan: DeployPlan, values: ValueChanges, registries: Registries
 ) -> Preview:
     """Find out what `send_services` would post now."""
-    words = _docker_arguments(arguments, plan)
+    words = _docker_arguments(plan, _resolve_option(arguments))
     return await preview_deploy(context.swarm, plan, values.new, registries, words, _file_for_docker(plan))
 
 
@@ -149,9 +162,12 @@ def _with_empty_values_kept(service: dict[str, Any]) -> dict[str, Any]:
     return service | {"environment": environment} if environment else service
 
 
-def _docker_arguments(arguments: Arguments, plan: DeployPlan, *options: str) -> tuple[str, ...]:
-    resolve = f"--resolve-image={arguments.get_text('resolve_image') or 'always'}"
-    return ("stack", "deploy", resolve, *options, "--compose-file=-", plan.stack)
+def _resolve_option(arguments: Arguments) -> str:
+    return arguments.get_text("resolve_image") or "always"
+
+
+def _docker_arguments(plan: DeployPlan, resolve: str, *options: str) -> tuple[str, ...]:
+    return ("stack", "deploy", f"--resolve-image={resolve}", *options, "--compose-file=-", plan.stack)
 
 
 def docker_warnings(preview: Preview) -> list[str]:

@@ -8,13 +8,16 @@ from collections.abc import Iterable, Mapping
 
 import attrs
 
-from swarmtui.commands.docker_swarm.deploy.diff import Deployed, Json, ServiceDiff, has_unfinished_update
+from swarmtui.commands.docker_swarm.deploy.diff import Json, ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import get_labels
+from swarmtui.commands.docker_swarm.volumes.writing import CONSTRAINTS
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.replacement import Replacement
+from swarmtui.docker_swarm.spec_diff import FieldChange
 from swarmtui.objects.migrations import MIGRATION_LABEL
 from swarmtui.objects.records import Service
 from swarmtui.objects.states import UpdateState
+from swarmtui.objects.volume_pins import without_pins
 
 _AS_UPDATE = {
     UpdateState.ROLLBACK_STARTED: UpdateState.UPDATING,
@@ -27,10 +30,14 @@ def find_unchanged(diffs: Iterable[ServiceDiff]) -> set[str]:
     return {diff.name for diff in diffs if not diff.fields and diff.replacement not in (None, Replacement.JOB)}
 
 
-def find_login_renewals(diffs: Iterable[ServiceDiff], deployed: Deployed) -> set[str]:
-    """Return the unchanged services that can be sent with a new login, because that replaces no task."""
-    names = find_unchanged(diff for diff in diffs if diff.replacement is Replacement.NONE)
-    return {name for name in names if not has_unfinished_update(deployed.services[name])}
+def is_new_release(diff: ServiceDiff) -> bool:
+    """Whether the deploy changes what tasks are made from, or how they are updated, and so may repair a failure."""
+    changes = (change for change in diff.fields if not only_changes_pins(change))
+    return any(change.field[0] not in ("Mode", "Labels") for change in changes)
+
+
+def only_changes_pins(change: FieldChange) -> bool:
+    return change.field == CONSTRAINTS and without_pins(change.old or ()) == without_pins(change.new or ())
 
 
 def describe_kept_pause(service: Json) -> str:
@@ -50,7 +57,8 @@ def without_earlier_rollback(service: Service, unsent: Mapping[str, Json]) -> Se
     """
     status = service.update_status
     earlier = JsonFields(unsent.get(service.name, {}))["UpdateStatus"]
-    if status is None or status.state not in _AS_UPDATE or earlier.text("State") not in _AS_UPDATE:
+    was_rollback = earlier.text("State") in (*_AS_UPDATE, UpdateState.ROLLBACK_PAUSED)  # its pause may be over
+    if status is None or status.state not in _AS_UPDATE or not was_rollback:
         return service
     if status.started_at != earlier.time("StartedAt"):
         return service

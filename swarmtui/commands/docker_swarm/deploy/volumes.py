@@ -7,11 +7,11 @@ import attrs
 from swarmtui.commands.docker_swarm.deploy.diff import Deployed, ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, external_name
 from swarmtui.commands.docker_swarm.deploy.preview import Preview
+from swarmtui.commands.docker_swarm.deploy.unchanged import only_changes_pins
 from swarmtui.commands.docker_swarm.volumes.options import ignored_option_hazards, wanted_volumes
 from swarmtui.commands.docker_swarm.volumes.pins import PinPlan, TaskChange, plan_pins
 from swarmtui.commands.docker_swarm.volumes.survey import read_posted_spec, review_losses, survey_volumes
 from swarmtui.commands.docker_swarm.volumes.writing import (
-    CONSTRAINTS,
     find_unpinnable,
     unpinned_rollback_hazard,
     write_labels,
@@ -21,7 +21,6 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.replacement import Replacement
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.volume_pins import without_pins
 from swarmtui.project.export.conversions import Conversion, ConversionReason
 
 
@@ -129,8 +128,7 @@ def _with_labels_of(new: ServiceSpec, old: ServiceSpec) -> ServiceSpec:
 
 
 def _only_adds_pins(diff: ServiceDiff) -> bool:
-    if diff.replacement is Replacement.JOB or [change.field for change in diff.fields] != [CONSTRAINTS]:
+    if diff.replacement is Replacement.JOB or len(diff.fields) != 1:
         return False
     (change,) = diff.fields
-    old = change.old or []
-    return set(old) < set(change.new or ()) and without_pins(old) == without_pins(change.new)
+    return only_changes_pins(change) and set(change.old or ()) < set(change.new or ())

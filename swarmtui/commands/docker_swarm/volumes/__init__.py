@@ -4,13 +4,13 @@ Docker places a task without regard to its volumes, and creates an empty one on 
 a label, and each service that mounts the volume gets a *pin*, which is the constraint that asks for the label
 (`objects.volume_pins`). Every command that could move a service pins it first.
 
-mounts           which mounts hold data that only one node has
-homes            which nodes have each volume; `new_volumes` chooses one for a volume without data
-pins             the labels and pins of a change, and what is wrong with the result
-losses           the data that a pin cannot protect
-options          the settings of a volume that Docker would ignore
-survey           reads what those rules need
-writing          writes the labels and the pins
-service_changes  applies the rules to `scale`, `restart`, `service update` and `service rollback`
-node_changes     applies them to `drain`, `activate` and `node update`; `deploy.volumes` does so for a deploy
+mounts   which mounts hold data that only one node has
+homes    which nodes have each volume; `new_volumes` chooses one for a volume without data
+pins     the labels and pins of a change, and what is wrong with the result
+losses   the data that a pin cannot protect
+options  the settings of a volume that Docker would ignore
+survey   reads what those rules need
+writing  writes the labels and the pins
+
+The commands apply them in `service_pins`, `node_pins`, `removal` and `deploy.volumes`, beside this package.
 """

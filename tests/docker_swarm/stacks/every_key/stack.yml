@@ -118,7 +118,7 @@ secrets:
   token: {file: value.txt}
   twice: {file: value.txt, name: twice}
   again: {file: value.txt, name: twice}
-  named: {file: ./value.txt, name: own_name, labels: {owner: shop, version: 1.10, empty: }, template_driver: golang}
+  named: {file: ./value.txt, name: own_name, labels: {owner: shop, version: 1.1, empty: }, template_driver: golang}
   shared: {external: true}
   old: {external: {name: older}}
 configs:

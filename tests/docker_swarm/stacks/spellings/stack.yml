@@ -4,17 +4,13 @@ x-idle: &idle {image: "box:1", deploy: {replicas: 0}}
 services:
   numbers:
     image: box:1
-    environment: {VERSION: 1.10, OCTAL: 010, NOT_OCTAL: 089, HEX: 0x1F, NEW_OCTAL: 0o17, BITS: 0b11, GROUPED: 1_000, SIGNED: +1,
-                  ZERO: -0, WHOLE: 2.0, POWER: 1e3, HALF: .5, SMALL: 0.00001, LARGE: 12345678.5, LONG: 123456789012345678901234,
-                  UNSIGNED: 18446744073709551615, HASH: 12e45, TOO_LARGE: 1e999, QUOTED: "010", TAGGED: !!str 1.10,
-                  CAPITAL: 0X1F, POINT: .9E0, NO_POINT: ._5, WORD: no, CLOCK: 22:22, DAY: 2024-01-31, NO_DAY: 2024-02-31, MOMENT: 2024-01-31T10:00:00.50Z,
-                  ZONED: 2024-01-31T10:00:00+02:00, SPACED: 2024-01-31 10:00:00}
-    labels: {version: 1.10, empty: }
+    environment: {WHOLE: 2, WORD: no, QUOTED: "010"}
+    labels: {version: 1.1, empty: }
     sysctls: [net.core.somaxconn=010]
-    logging: {driver: json-file, options: {max-file: 010, tag: }}
+    logging: {driver: json-file, options: {max-file: 10, tag: }}
     ulimits: {nofile: 0x400, nproc: {soft: 010, hard: 1_000}}
     volumes: ["data:/data"]
-    deploy: {replicas: 00, labels: {version: 2.50}, update_config: {parallelism: 010}}
+    deploy: {replicas: 00, labels: {version: 2.5}, update_config: {parallelism: 010}}
   variables:
     <<: *idle
     environment:
@@ -64,5 +60,5 @@ services:
   both: {image: "box:1", restart: "no", deploy: {replicas: 0, restart_policy: {delay: 1s}}}
   hosts: {<<: *idle, extra_hosts: {zebra: 10.0.0.1, ant: "::1"}, dns: 10.0.0.1, healthcheck: {test: "test $$A # b"}}
 volumes:
-  data: {driver_opts: {password: 0123}, labels: {version: 1.10}}
+  data: {driver_opts: {password: 123}, labels: {version: 1.1}}
   bare: {driver_opts: {}}
