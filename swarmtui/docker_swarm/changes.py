@@ -38,6 +38,7 @@ class SwarmChange:
     seen: Mapping[str, Any] = attrs.field(repr=False)  # holds environment values
     values: Mapping[Field, Any] = attrs.field(factory=dict, repr=False)
     is_rollback: bool = False
+    login: str = attrs.field(default="", repr=False)  # a registry login that replaces the service's, as its header
 
     def old_value(self, field: Field) -> Any:
         return _value_at(self.seen["Spec"], field)
@@ -82,6 +83,7 @@ async def begin_change(swarm: DockerSwarm, table: str, id: str, name: str) -> Sw
 async def apply_change(swarm: DockerSwarm, change: SwarmChange) -> list[str]:
     """Write the change and return Docker's warnings. Raises SwarmConflict."""
     current = change.seen
+    headers = {"X-Registry-Auth": change.login} if change.login else None
     for _ in range(ATTEMPTS_MAX):
         query = {"version": str(current["Version"]["Index"])}
         if change.is_rollback and change.values:
@@ -89,7 +91,7 @@ async def apply_change(swarm: DockerSwarm, change: SwarmChange) -> list[str]:
         elif change.is_rollback:
             query["rollback"] = "previous"
         try:
-            answer = await swarm.post(f"{change.path}/update", query, change.applied_to(current))
+            answer = await swarm.post(f"{change.path}/update", query, change.applied_to(current), headers)
         except SwarmRefused as error:
             if OUT_OF_SEQUENCE not in str(error):
                 raise

@@ -348,8 +348,8 @@ class DockerSwarm:
         await self.ping()  # Refresh the API version, in case the engine was upgraded.
         return await self.get_unredacted(path)
 
-    async def post(self, path: str, query: Query = None, body: Any = None) -> Any:
-        return redacted(await self._write("POST", path, query, body))
+    async def post(self, path: str, query: Query = None, body: Any = None, headers: Query = None) -> Any:
+        return redacted(await self._write("POST", path, query, body, headers))
 
     async def delete(self, path: str, query: Query = None) -> None:
         await self._write("DELETE", path, query)
@@ -420,12 +420,12 @@ class DockerSwarm:
             lambda engine: engine.request_json("GET", path, query, headers=headers, shape=shape)
         )
 
-    async def _write(self, method: str, path: str, query: Query = None, body: Any = None) -> Any:
+    async def _write(self, method: str, path: str, query: Query = None, body: Any = None, headers: Query = None) -> Any:
         self.require_write_access()
         engine = await self.verify()
         self.changes_sent += 1
         try:
-            return await engine.request_json(method, path, query, body)
+            return await engine.request_json(method, path, query, body, headers)
         except SwarmRefused as error:
             if error.status < HTTPStatus.INTERNAL_SERVER_ERROR:
                 self.changes_sent -= 1

@@ -182,19 +182,18 @@ async def update(context: Context, arguments: Arguments) -> None:
     if arguments.get_flag("force"):
         change = _with_forced_update(change)
     cli_options = _docker_options(arguments, [name for name in options if name in CLI_OPTIONS], hide_values=True)
-    replaces_tasks = bool(cli_options)
-    login_options = await _login_options(context, arguments, service)
-    cli_options += login_options
-    is_needed = bool(cli_options) or change.is_needed or is_paused(change.seen)
+    login = await _find_login_to_send(context, arguments, service)
+    login_options = ["--with-registry-auth"] if login else []
+    is_needed = bool(cli_options or login) or change.is_needed or is_paused(change.seen)
     if is_needed:
         if cli_options:
             warning = await context.swarm.client_warning()
             if warning:
                 context.out.show(Note(warning))
-        details = [*change.describe(), *cli_options]
-        pinned = await pin_changes(context.swarm, [change], replaces_tasks=replaces_tasks)
+        details = [*change.describe(), *cli_options, *login_options]
+        pinned = await pin_changes(context.swarm, [change], replaces_tasks=bool(cli_options))
         change = pinned.changes[service.name]
-        may_resume = replaces_tasks or arguments.get_flag("force") or not (options or login_options)
+        may_resume = bool(cli_options) or arguments.get_flag("force") or not (options or login)
         await confirm(
             context,
             arguments,
@@ -208,26 +207,24 @@ async def update(context: Context, arguments: Arguments) -> None:
             words = [*_docker_options(arguments, options), *login_options, *_constraint_options(change)]
             specs = [change.seen, {"Env": _option_values(arguments, "env_add")}]
             await run_docker(context, ("service", "update", "--detach", *words, service.id), specs=specs, quiet=True)
-        else:
-            await write_change(context, change)
+        else:  # the docker command would also sort the mounts, which replaces the tasks
+            await write_change(context, attrs.evolve(change, login=login))
     context.out.show(Line(arguments.get_text("service")))
     await wait_until_converged(context, arguments, [service.id], until_updated=is_needed)
 
 
-async def _login_options(context: Context, arguments: Arguments, service: Service) -> list[str]:
-    """Return the option that sends the user's registry login, if there is one and the update should send it."""
+async def _find_login_to_send(context: Context, arguments: Arguments, service: Service) -> str:
+    """Return the user's registry login as a header, if there is one and the update should send it."""
     new_image = arguments.get_text("image")
     is_requested = arguments.get_flag("with_registry_auth")
     if not (new_image or is_requested):
-        return []
+        return ""
     image = new_image or service.spec.task_template.container_spec.image
     login = await find_login(image, context.place.environment)
-    if login.header:
-        return ["--with-registry-auth"]
-    if is_requested:
+    if is_requested and not login.header:
         reason = login.problem or f"you are not logged in to {image_registry(image)}"
         context.out.show(Note(f"{service.name} keeps the login it has: {reason}"))
-    return []
+    return login.header
 
 
 def _docker_options(arguments: Arguments, names: Sequence[str], *, hide_values: bool = False) -> list[str]:

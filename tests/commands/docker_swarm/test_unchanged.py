@@ -55,6 +55,14 @@ def test_a_login_is_no_reason_to_send_a_service(shell, fake_swarm, has_login):
     assert not updates(fake_swarm)
 
 
+def test_the_renewal_of_a_login_changes_nothing_else(shell, fake_swarm, web):
+    (fake_swarm.config / "config.json").write_text('{"auths": {"https://index.docker.io/v1/": {"auth": "YTpi"}}}')
+    mounts = [{"Type": "tmpfs", "Target": target} for target in ("/z", "/a")]  # the docker command would sort these
+    web["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"] = mounts
+    shell("--write service update -d --with-registry-auth shop_web")
+    assert (updates(fake_swarm), web["Spec"]) == (["shop_web"], web["PreviousSpec"])
+
+
 @pytest.mark.parametrize("state", ["paused", "rollback_paused"])
 def test_a_pause_is_over_once_every_replica_has_long_run_the_current_spec(shell, fake_swarm, web, state):
     web["UpdateStatus"] = {"State": state, "StartedAt": now()}

@@ -20,7 +20,7 @@ from swarmtui.commands.docker_swarm.volumes.writing import (
 from swarmtui.commands.framework.command import Context
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.replacement import Replacement
-from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.specs import ServiceSpec, replicas_of
 from swarmtui.project.export.conversions import Conversion, ConversionReason
 
 
@@ -116,7 +116,8 @@ async def check_volumes(
     changes = []
     for diff in diffs:
         ended = [task for task in pins.survey.running_tasks(diff.name) if task.id in diff.ended_task_ids]
-        changes.append(TaskChange(read_posted_spec(preview.specs[diff.name]), diff.starts_tasks, ended))
+        spec = read_posted_spec(preview.specs[diff.name])
+        changes.append(TaskChange(spec, diff.starts_tasks and replicas_of(spec.mode) != 0, ended))
     findings = pins.review(changes) + await review_losses(swarm, pins, changes)
     plan.hazards += findings.hazards
     plan.warnings += findings.warnings
