@@ -255,6 +255,17 @@ def test_without_write_no_key_or_command_sends_a_change(console, fake_swarm):
 
 
 @pytest.mark.slow
+def test_the_page_of_a_node_lists_its_volumes(console, fake_swarm):
+    fake_swarm.find("nodes", "n1")["Spec"]["Labels"]["swarmtui.volume.shop_rows"] = "yes"
+
+    async def scene(screen):
+        await screen.press("0", "enter")
+        assert re.search(r"volumes +shop_rows", await screen.shows("shop_rows"))
+
+    console(scene)
+
+
+@pytest.mark.slow
 def test_with_write_each_key_asks_first(console, fake_swarm):
     async def scene(screen):
         await screen.press("N", "3", "enter")

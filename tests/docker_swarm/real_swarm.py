@@ -29,6 +29,7 @@ import pytest
 
 from swarmtui.docker_swarm.changes import ATTEMPTS_MAX, OUT_OF_SEQUENCE
 from swarmtui.engine.delayed_peers import PROGRAM
+from swarmtui.objects.volume_pins import LABEL_PREFIX
 from tests.docker_swarm.ssh_server import SshFiles
 from tests.support.real_engine.container_engine import (
     IMAGE,
@@ -254,7 +255,7 @@ class RealSwarm:
         self.docker("service", "rm", marker)
 
     def clear(self) -> None:
-        """Remove all services, secrets and configs.
+        """Remove all services, secrets and configs, and the labels of volumes.
 
         Docker 20.10 crashes if a service is removed just as one of its old tasks is deleted. It is then started again.
         """
@@ -275,6 +276,9 @@ class RealSwarm:
                 self.docker(kind, "rm", *ids)
                 if kind == "service":
                     self.wait_for_orchestrator()
+        for node in self.get("/nodes"):
+            if labels := [label for label in node["Spec"].get("Labels") or () if label.startswith(LABEL_PREFIX)]:
+                self.docker("node", "update", *(f"--label-rm={label}" for label in labels), node["ID"])
 
 
 @contextmanager

@@ -85,7 +85,7 @@ def test_every_problem_is_named_before_anything_changes(project):
     project.environment |= {"GOOD": "value", "EMPTY": ""}
     output = project.deploy(expect=1)
     for text in (
-        "process is left out: it is a process",
+        "process: Docker Swarm would not run a process",
         "web: port 8000-8001/tcp is public",
         "/site is not copied",
         "no data is copied from this machine to volume data",
@@ -148,11 +148,12 @@ def test_a_deploy_passes_on_the_registry_login_and_never_erases_a_stored_one(pro
         swarm.docker("logout", REGISTRY)
         assert pulls(image_id)
 
-        swarm.docker("service", "update", "--detach", "--with-registry-auth", "app_web")
         login = base64.b64encode(f"tester:{PASSWORD}".encode()).decode()
         project.environment["DOCKER_AUTH_CONFIG"] = json.dumps({"auths": {REGISTRY: {"auth": login}}})
-        project.write({"web": box(image=image)})
-        said = project.deploy("--with-registry-auth")
+        project.write({"web": box(image=image, deploy={"replicas": 0})})
+        assert login not in project.deploy()
+        swarm.docker("service", "update", "--detach", "--with-registry-auth", "app_web")
+        said = project.deploy("--with-registry-auth", "--detach")
         renewal = command_after(said, "renew that with:").split()[1:]
         assert login not in said + project.run(*renewal).stderr
         assert pulls(image_id)

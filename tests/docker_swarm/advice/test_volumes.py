@@ -28,8 +28,7 @@ def operator(swarm, tmp_path):
     yield Operator(tmp_path, swarm, "n1,n2,n3")
     swarm.clear()
     for node in swarm.nodes:
-        labels = (f"--label-rm={label}" for label in swarm.inspect("node", node.name)["Spec"]["Labels"])
-        swarm.docker("node", "update", "--availability=active", *labels, node.name)
+        swarm.docker("node", "update", "--availability=active", node.name)
         eventually(lambda node=node: not node.docker("ps", "--all", "--quiet"), "the containers to be removed")
         node.run("volume", "rm", "shop_db")
 

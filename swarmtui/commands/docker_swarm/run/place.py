@@ -8,6 +8,7 @@ from swarmtui.commands.docker_swarm.volumes.mounts import local_volumes, volumes
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import NodeState, TaskState
 from swarmtui.objects.volume_pins import has_volume, label_command, volumes_of
 from swarmtui.placement.filters import is_available
@@ -31,6 +32,8 @@ def choose_place(service: Service, nodes: Collection[Node], tasks: Collection[Ta
     allowed = {node.id: node for node in suitable if all(has_volume(node, key) for key in pins)}
     available_ids = {id for id, node in allowed.items() if is_available(node)}
     started = [task for task in tasks if task.service_id == service.id and task.status.container_id]
+    if volumes and replicas_of(service.mode) == 0:  # Docker has deleted the last task, and keeps older ones
+        started = []
     candidates = [task for task in started if task.node_id in (allowed if volumes else available_ids)]
 
     def preference(task: Task) -> tuple[bool, bool, float]:

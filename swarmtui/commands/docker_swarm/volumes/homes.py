@@ -6,12 +6,13 @@ The first row that applies decides:
     a service is pinned to it                               in doubt: the label was lost, and a copy may be stale
     running tasks write to it                               their nodes; in doubt if services differ in those
     an ended task has written to it                         the node of the newest
-    the contexts show a copy                                that node; in doubt if it is one of several, or a reader's
+    the contexts show a copy                                that node; in doubt if there are several, or may be
     the constraints leave no choice                         the nodes that they allow
     no service has it yet, or no node that they allow       it is new, and `new_volumes` chooses its node
     otherwise                                               in doubt
 
-A task that only reads is no evidence, because Docker may have given it an empty copy.
+A task that only reads is no evidence, because Docker may have given it an empty copy. Nor is a task of a service with
+zero replicas: Docker has deleted the last task, and keeps older ones, whose copies may be stale.
 """
 
 import math
@@ -118,7 +119,7 @@ class _History:
         self.mounted: set[str] = set()
         self.pinned: set[str] = set()
         self.writers: defaultdict[str, list[Task]] = defaultdict(list)
-        self.readers: defaultdict[str, list[Task]] = defaultdict(list)
+        self.others: defaultdict[str, list[Task]] = defaultdict(list)  # the tasks that are no evidence
         for service in survey.services:
             keys = {volume.key for volume in volumes_to_pin(service.spec)}
             self.mounted |= keys
@@ -126,11 +127,13 @@ class _History:
             self.pinned |= keys.intersection(pinned_keys(service.spec.task_template.placement.constraints))
         # The labels of the new spec decide, so that the data of a service that is no longer exempt is found.
         latest = {service.name: service.spec for service in survey.services} | {spec.name: spec for spec in specs}
+        stopped_ids = {service.id for service in survey.services if replicas_of(service.mode) == 0}
         for task in survey.tasks:
             if not task.status.container_id:
                 continue
             for volume in volumes_to_pin(latest[task.service_name], task.spec.container_spec.mounts):
-                tasks = self.writers if volume.is_written else self.readers
+                is_evidence = volume.is_written and task.service_id not in stopped_ids
+                tasks = self.writers if is_evidence else self.others
                 tasks[volume.key].append(task)
 
 
@@ -147,7 +150,7 @@ def _find_home(
         return _find_home_by_writers(volume, writers, survey)
     allowed = [node for node in survey.nodes if all(allowed_nodes(spec, [node]) for spec in users)]
     if owners := _find_owners(volume, survey):
-        return _find_home_among_owners(volume, owners, allowed, history.readers[key], survey)
+        return _find_home_among_owners(volume, owners, allowed, history.others[key], survey)
     is_absent = volume.is_listed and all(node.id in survey.copies for node in allowed)
     if not is_external and (key not in history.mounted or is_absent):
         return Home(volume, is_new=True)
@@ -194,14 +197,14 @@ def _find_home_by_writers(volume: LocalVolume, writers: Sequence[Task], survey: 
 
 
 def _find_home_among_owners(
-    volume: LocalVolume, owners: Sequence[Node], allowed: Sequence[Node], readers: Sequence[Task], survey: Survey
+    volume: LocalVolume, owners: Sequence[Node], allowed: Sequence[Node], others: Sequence[Task], survey: Survey
 ) -> Home:
     candidates = [node for node in owners if node in allowed] or owners
     if len(candidates) > 1:
         return _in_doubt(volume, f"{join_nodes(candidates)} each have a copy of {volume.title}")
     may_be_elsewhere = any(node.id not in survey.copies for node in allowed)
-    if may_be_elsewhere and candidates[0] in survey.nodes_of(readers):
-        return _in_doubt(volume, f"the copy of {volume.title} on {candidates[0].name} may be a reader's empty one")
+    if may_be_elsewhere and candidates[0] in survey.nodes_of(others):
+        return _in_doubt(volume, f"the copy of {volume.title} on {candidates[0].name} may be empty or stale")
     return Home(volume, candidates, f"that node has it{describe_unasked(volume, survey)}")
 
 

@@ -123,7 +123,8 @@ class PinPlan:
     def _find_lack_of_room(self, change: TaskChange, nodes: Sequence[Node]) -> Hazard | None:
         spec = self.pinned(change.spec)
         homes = [home for home in self.homes_of(spec) if home.nodes]
-        if not homes:
+        unpinned_count = len(allowed_nodes(_unpinned(spec), nodes))
+        if not homes or not (unpinned_count or change.ended):  # it would wait for a node with or without its pins
             return None
         places = join_names(f"{home.volume.title} is on {join_nodes(home.nodes)}" for home in homes)
         suitable = allowed_nodes(spec, nodes)
@@ -135,7 +136,7 @@ class PinPlan:
         limit = spec.task_template.placement.max_replicas
         overlaps = bool(change.ended) and spec.update_config.order is UpdateOrder.START_FIRST
         task_count = (replicas_of(spec.mode) or 0) + overlaps
-        if limit * len(suitable) < task_count <= limit * len(allowed_nodes(_unpinned(spec), nodes)):
+        if limit * len(suitable) < task_count <= limit * unpinned_count:
             step = "use the order stop-first" if overlaps else "raise max_replicas_per_node"
             return Hazard(
                 f"{spec.name} needs room for {task_count} tasks, with at most {limit} on a node, but {places}",

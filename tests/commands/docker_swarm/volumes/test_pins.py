@@ -57,7 +57,9 @@ def test_the_label_then_the_writers_then_the_contexts_show_the_node(facts, place
     [
         (survey((DB, "")), "no task or context shows which node has volume data"),
         (survey((READER, "n1")), "no task or context shows"),
-        (survey((READER, "n1"), copies={"n1": "data"}), "may be a reader's empty one"),
+        (survey((READER, "n1"), copies={"n1": "data"}), "may be empty or stale"),
+        (survey((service(replicas=0), "-n1"), copies={"n1": "data"}), "may be empty or stale"),
+        (survey((service(replicas=0), "-n1")), "no task or context shows"),
         (survey(copies={"n1": "data", "n2": "data"}), "n1, n2 each have a copy"),
         (survey((DB, "n2"), (service("worker"), "n1")), "written by db on n2 and worker on n1"),
         (survey((DB, "-n9")), "has left the swarm"),
@@ -154,6 +156,12 @@ def test_a_change_is_refused_if_the_pins_leave_its_tasks_no_node(swarm, services
 def test_what_a_pin_means_for_the_service_is_said(changed, warning):
     (said,) = review(survey(), changed).warnings
     assert warning in said
+
+
+def test_constraints_that_no_node_meets_are_refused_only_if_they_stop_a_task():
+    nowhere = service("db", "node.id==n9")
+    assert review(survey((DB, "n1")), nowhere).hazards
+    assert not review(survey(swarm=nodes(n1="data")), nowhere).hazards
 
 
 def test_the_volume_of_a_removed_service_gets_its_label():
