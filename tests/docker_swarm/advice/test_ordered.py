@@ -5,8 +5,10 @@ import signal
 
 import pytest
 
+from swarmtui.commands.docker_swarm.volumes.mounts import SHARED_LABEL
+from tests.docker_swarm import projects
 from tests.docker_swarm.advice.following import Operator, eventually
-from tests.docker_swarm.projects import PASSWORD, REGISTRY, box, private_registry
+from tests.docker_swarm.projects import PASSWORD, REGISTRY, private_registry
 from tests.docker_swarm.real_swarm import real_swarm
 from tests.support.real_engine.container_engine import IMAGE, busybox_archive, why_unavailable
 
@@ -25,6 +27,11 @@ RETRIED_LATER = {"restart_policy": {"condition": "on-failure", "delay": "60s"}} 
 JOB = RETRIED | {"mode": "replicated-job"}
 COMPLETED = {"condition": "service_completed_successfully"}
 HEALTHY = {"condition": "service_healthy"}
+
+
+def box(command="exec sleep 1000", deploy=None, **keys):
+    """All nodes run on this machine, so they share the directory of the database."""
+    return projects.box(command, {"labels": {SHARED_LABEL: "/db"}} | (deploy or {}), **keys)
 
 
 def check(command):

@@ -21,7 +21,7 @@ from collections.abc import Collection, Iterable, Sequence
 
 import attrs
 
-from swarmtui.commands.docker_swarm.volumes.mounts import LocalVolume, volumes_to_pin
+from swarmtui.commands.docker_swarm.volumes.mounts import SHARED_LABEL, LocalVolume, volumes_to_pin
 from swarmtui.commands.options.risk import Hazard
 from swarmtui.docker_swarm.volumes import NodeVolumes
 from swarmtui.objects.constraints import meets_placement
@@ -110,6 +110,13 @@ def describe_unasked(volume: LocalVolume, survey: Survey) -> str:
     """Return the end of a reason, which names the nodes that may have a copy too."""
     unasked = [node for node in survey.nodes if node.id not in survey.copies]
     return f"; no context has answered for {join_nodes(unasked)}" if unasked and volume.is_listed else ""
+
+
+def advise_label(volume: LocalVolume) -> str:
+    advice = f"label each node whose copy is needed with: {label_command(volume.key)}"
+    if volume.is_directory:
+        advice += f'; if all nodes share it, add {SHARED_LABEL}: "{volume.target}" to the deploy.labels of its services'
+    return advice
 
 
 class _History:
@@ -209,9 +216,7 @@ def _find_home_among_owners(
 
 
 def _in_doubt(volume: LocalVolume, problem: str) -> Home:
-    return Home(
-        volume, doubt=Hazard(problem, f"label each node whose copy is needed with: {label_command(volume.key)}")
-    )
+    return Home(volume, doubt=Hazard(problem, advise_label(volume)))
 
 
 def _find_owners(volume: LocalVolume, survey: Survey) -> list[Node]:

@@ -12,6 +12,7 @@ import attrs
 from swarmtui.commands.docker_swarm.volumes.homes import (
     Home,
     Survey,
+    advise_label,
     allowed_nodes,
     count_needed_nodes,
     describe_unasked,
@@ -20,7 +21,7 @@ from swarmtui.commands.docker_swarm.volumes.mounts import volumes_to_pin
 from swarmtui.commands.options.risk import Hazard
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import ServiceSpec, replicas_of
-from swarmtui.objects.volume_pins import label_command, volumes_of
+from swarmtui.objects.volume_pins import volumes_of
 from swarmtui.placement.filters import is_available
 from swarmtui.placement.node_usage import NodeUsage, cluster_usage
 from swarmtui.util.natural_order import natural_sort_key
@@ -111,6 +112,6 @@ def _with_nodes(home: Home, nodes: Sequence[Node], group: _Group, survey: Survey
     names = join_names(sorted(spec.name for spec in group.specs))
     doubt = Hazard(
         f"{volume.title} is new, and no node suits the constraints and the other volumes of {names}",
-        f"for separate copies, label each of their nodes with: {label_command(volume.key)}",
+        advise_label(volume),
     )
     return attrs.evolve(home, doubt=doubt)

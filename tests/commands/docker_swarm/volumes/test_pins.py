@@ -76,6 +76,12 @@ def test_a_doubt_refuses_a_change_that_starts_tasks_and_warns_of_any_other(facts
     assert problem in harmless.warnings[0]
 
 
+def test_a_doubt_about_a_directory_names_the_label_for_a_shared_one():
+    web, worker = (service(name, mounts=[bind("/mnt/nfs")]) for name in ("web", "worker"))
+    (hazard,) = review(survey((web, "n1"), (worker, "n2")), web, worker).hazards
+    assert 'swarmtui.shared-volumes: "/data"' in hazard.advice
+
+
 def test_a_service_keeps_its_pin_if_the_label_is_lost():
     assert plan_pins([spec_of(DB)], survey((service("db", PIN), ""))).constraints_for(spec_of(DB)) == [PIN]
 
