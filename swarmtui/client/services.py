@@ -112,8 +112,9 @@ class Services:
         )
 
     async def wait_healthy(self, *services: str, timeout_s: float = 60.0) -> None:
-        """Wait until every replica of these services is healthy or has completed; by default, of all services that are
-        not stopped or scheduled. Raises NotHealthy after the timeout, or Refused if a service does not exist."""
+        """Wait until these services work, by the verdict of `status --wait`; by default, all that are not stopped or
+        scheduled. Raises NotHealthy after the timeout, or at once if one has failed for good. Raises Refused if a
+        service does not exist."""
         await wait_healthy(self._state, [as_text("each service", name) for name in services], timeout_s)
 
     async def update(

@@ -26,6 +26,7 @@ BUILDERS_MAX = 100  # per image; a directory that is forgotten builds it again
 class _Builder:
     path: str
     id: DirectoryId | None
+    inputs: str = ""  # the digest of what its build has read, if that is known
 
     def is_at(self, directory: Path) -> bool:
         """Whether this is the directory, which may have been renamed since."""
@@ -39,10 +40,10 @@ class _Record:
     builders: tuple[_Builder, ...]
 
 
-def record_build(name: str, image_id: str, directory: Path) -> None:
+def record_build(name: str, image_id: str, directory: Path, inputs: str = "") -> None:
     """Record that the project in `directory` has built this image. A failure is ignored, as the build succeeded."""
     other_builders = [builder for builder in _builders(name, image_id) if not builder.is_at(directory)]
-    builders = (_Builder(str(directory.resolve()), directory_id(directory)), *other_builders)
+    builders = (_Builder(str(directory.resolve()), directory_id(directory), inputs), *other_builders)
     path = _record_path(name)
     with suppress(OSError):
         _make_parents(path)
@@ -53,6 +54,11 @@ def other_builder(name: str, image_id: str, directory: Path) -> str:
     """Return the path of the project that built this image, or "" if the one in `directory` did or none is known."""
     builders = _builders(name, image_id)
     return builders[0].path if builders and not any(builder.is_at(directory) for builder in builders) else ""
+
+
+def recorded_inputs(name: str, image_id: str, directory: Path) -> str:
+    """Return the digest of the inputs from which the project in `directory` has built this image, or ""."""
+    return next((builder.inputs for builder in _builders(name, image_id) if builder.is_at(directory)), "")
 
 
 def make_lock_file(name: str) -> Path:

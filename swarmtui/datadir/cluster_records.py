@@ -19,9 +19,9 @@ from swarmtui.datadir.files import PRIVATE_DIRECTORY
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.manifest_file import has_manifest
 from swarmtui.datadir.markers.adopted_volumes import adopted_volumes, record_adopted_volume
+from swarmtui.datadir.markers.given.file import read_kept_files
 from swarmtui.datadir.markers.home import exists_elsewhere, forget_home, record_home
 from swarmtui.datadir.markers.image_engines import image_engines, record_image_engine
-from swarmtui.datadir.markers.kept_files import read_kept_files
 from swarmtui.datadir.markers.kept_volumes import keep_volume, kept_volumes
 from swarmtui.datadir.markers.volume_engines import record_volume_engine, volume_engines
 from swarmtui.datadir.output_directory import ORPHAN_AGE_MAX_S

@@ -19,7 +19,8 @@ Callers bring the facts, which they get by polling, from event streams or from a
     unconfirmed    which tasks may have died with their node, although they are recorded as running
     verdict        a service's convergence and troubles together, with dead nodes and frozen tasks
     readiness      which verdicts end the wait of each command (`swarm_deploy`: of a deploy to a Docker swarm)
-    working        whether a service works now, for `status --wait`
+    working        whether a service works now: the verdict of `up --wait`, `status --wait` and the Python API
+    time_limits    how long that verdict waits for a task
     faults         the injected faults that are in force
     problems       all of that as one list, which is empty if the cluster is healthy
     polled_facts   the facts for that list, from a poll

@@ -31,7 +31,8 @@ def polled_facts(
         if service := services.get(counts.name):
             is_held = service.run_state is RunState.HELD
             is_job = service.is_job or is_one_off(service)
-            replicas.append(Replicas(counts.name, counts.running, counts.wanted, counts.completed, is_job, is_held))
+            numbers = (counts.running, counts.wanted, counts.completed)
+            replicas.append(Replicas(counts.name, *numbers, is_job, is_held, service.left_out))
     tasks = (task for verdict in verdicts for task in verdict.tasks)
     return HealthFacts(
         quorum=quorum_from_status(status),

@@ -66,6 +66,7 @@ class Replicas(Struct, frozen=True):
     completed: int = 0
     is_job: bool = False  # a job is never reported as incomplete
     is_held: bool = False  # it stays stopped until `up` has applied the project's file
+    is_left_out: bool = False  # an `up` has stopped it, or has not selected it
 
     @property
     def lacks_tasks(self) -> bool:
@@ -146,9 +147,10 @@ def _trouble_problem(trouble: Trouble) -> Problem:
 def _missing_tasks(facts: HealthFacts) -> Iterator[Problem]:
     """Yield a problem for each service that lacks tasks, unless a trouble says why."""
     troubled = {trouble.service for trouble in facts.troubles}
+    selected_names = facts.host.selected_services if facts.host is not None else ()
     for counts in facts.replicas:
         name = counts.service
-        if counts.is_held:
+        if counts.is_held or (counts.is_left_out and name in selected_names):
             cause = f"up has not started {name} yet"
             yield Problem(ProblemKind.MISSING_TASKS, name, "NOT STARTED", cause, "if it has ended, run: swarmtui up")
         elif counts.lacks_tasks and name not in troubled:

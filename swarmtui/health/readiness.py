@@ -1,17 +1,17 @@
 """Says which verdicts end a wait for a service. The callers differ only in their policy:
 
             who                                 ready when                                   gives up early
-    UP      `up`, and `swarmtui.start`          the new tasks run, or can get no further     on any lasting failure
+    UP      `up -d`                             the new tasks run, or can get no further     on any lasting failure
     CHANGE  `scale`, updates, restarts, deploy  as UP, with all placed and old tasks gone    unless an update decides
-    TEST    `wait_healthy`, the pytest reset    every replica is healthy or has completed    never
+    WORKING the first rule of `working`         every replica is healthy or has completed    as `working` says
 
 A replica is healthy when its node runs, it is not paused, and it passes its health check. Without a check it must have
-run for HEALTHY_AFTER_S, as for `depends_on`. A server that has exited has not completed, whatever its exit code.
+run for HEALTHY_AFTER_S, as for `depends_on`.
 """
 
 from msgspec import Struct
 
-from swarmtui.health.troubles import Trouble, TroubleKind, exited_server_trouble, explain_delay
+from swarmtui.health.troubles import Trouble, TroubleKind, explain_delay
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.health import (
     enabled_health_check,
@@ -43,13 +43,13 @@ class Policy(Struct, frozen=True, kw_only=True):
 
 UP = Policy(needs_health=False, needs_convergence=False, trusts_updates=False)
 CHANGE = Policy(needs_health=False, needs_convergence=True, trusts_updates=True)
-TEST = Policy(needs_health=True, needs_convergence=True, trusts_updates=True)
+WORKING = Policy(needs_health=True, needs_convergence=True, trusts_updates=True)
 
 
 def why_not_ready(verdict: ServiceVerdict, policy: Policy, now: float, *, must_complete: bool = False) -> str:
     """Return why the wait must go on, or "". With `must_complete`, other services wait for this one to exit."""
     if policy.needs_health:
-        return _why_unhealthy(verdict, now, must_complete)
+        return _why_unhealthy(verdict, now)
     convergence = verdict.convergence
     if policy.needs_convergence:
         is_ready = convergence.is_converged or convergence.is_over
@@ -111,8 +111,8 @@ def describe_progress(verdict: ServiceVerdict, waits_for: str = "", *, must_comp
     return _with_reason(text, waits_for or explain_delay(verdict.service, convergence))
 
 
-def _why_unhealthy(verdict: ServiceVerdict, now: float, must_complete: bool) -> str:
-    """Return why the service does not meet the TEST policy yet, or "" if it does."""
+def _why_unhealthy(verdict: ServiceVerdict, now: float) -> str:
+    """Return why the service does not meet the WORKING policy yet, or "" if it does."""
     service = verdict.service
     name = service.name
     if service.stopped:
@@ -129,23 +129,11 @@ def _why_unhealthy(verdict: ServiceVerdict, now: float, must_complete: bool) -> 
         return _with_reason(f"{name} has {healthy_count} of {wanted_count} healthy tasks", reason)
     if trouble is not None:
         return trouble.text
-    if not must_complete:
-        exit_text = why_server_exited(verdict)
-        if exit_text:
-            return exit_text
     crash_loop = find_crash_loop(verdict.slots, now) if wanted_count else None
     if crash_loop:  # the tasks keep exiting with code 0
         return f"{name} is {crash_loop.text(now)}"
     running_count = sum(task.status.state is TaskState.RUNNING for task in verdict.tasks)
     return f"{name} has tasks that are still stopping" if running_count > wanted_count else ""
-
-
-def why_server_exited(verdict: ServiceVerdict) -> str:
-    """Describe a service that publishes a port but has exited with code 0 for good, or return ""."""
-    if not verdict.service.spec.endpoint_spec.ports:  # a Procfile's `web` may be a script, so it fails no wait
-        return ""
-    trouble = exited_server_trouble(verdict.service, verdict.convergence)
-    return f"{trouble.text}; a server must stay in the foreground" if trouble else ""
 
 
 def has_exited_before_healthy(verdict: ServiceVerdict) -> bool:

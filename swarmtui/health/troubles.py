@@ -12,10 +12,10 @@ from msgspec import Struct
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.port_advice import find_waiting_task, waiting_advice
 from swarmtui.objects import older_wording
-from swarmtui.objects.addresses import SERVER_NAME, slot_ports
 from swarmtui.objects.causes import why_unhealthy
 from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Service, Task, UpdateStatus
+from swarmtui.objects.servers import why_server
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import end_advice, failure_hint, find_crash_loop, list_exits
 from swarmtui.objects.states import RestartCondition, TaskCause
@@ -201,11 +201,8 @@ def exited_server_trouble(service: Service, convergence: Convergence) -> Trouble
     if service.is_job or not has_completed_task:
         return None
     name = service.name
-    if service.spec.endpoint_spec.ports:
-        why_needed = "it publishes a port"
-    elif name == SERVER_NAME and slot_ports(service.spec):
-        why_needed = "it is the Procfile's server"
-    else:
+    why_needed = why_server(name, service.spec.task_template, service.spec.endpoint_spec.ports)
+    if not why_needed:
         return None
     detail = f"exited with code 0 and will not be restarted, but {why_needed}"
     finals = (slot.final.status for slot in convergence.accounts if slot.final is not None and not slot.failure)

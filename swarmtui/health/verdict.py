@@ -113,11 +113,11 @@ def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Se
     return [judge_service(service, by_service[service.id], nodes) for service in services]
 
 
-def starting_webs(verdicts: Iterable[ServiceVerdict], host: HostReport) -> list[TaskPorts]:
-    """Return the new tasks of a Procfile's `web` that listen nowhere yet."""
+def starting_servers(verdicts: Iterable[ServiceVerdict], host: HostReport) -> list[TaskPorts]:
+    """Return the new tasks of a Procfile's servers that listen nowhere yet."""
     tasks = (task for verdict in verdicts for task in verdict.tasks)
-    web_ids = {task.id for task in tasks if is_running(task) and must_listen_somewhere(task)}
-    return [ports for ports in host.task_ports or () if ports.task_id in web_ids and ports.is_starting]
+    server_ids = {task.id for task in tasks if is_running(task) and must_listen_somewhere(task)}
+    return [ports for ports in host.task_ports or () if ports.task_id in server_ids and ports.is_starting]
 
 
 def find_swarm_notes(verdicts: Iterable[ServiceVerdict], now: float) -> tuple[HealthNote, ...]:

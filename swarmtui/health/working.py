@@ -1,8 +1,14 @@
-"""Decides whether services work now, for `status --wait` and `up --wait`.
+"""Decides whether services work now. Every wait that promises a working project ends by this (`client.verdict`).
 
-A service works if it meets the TEST policy of `readiness`, each of its tasks has just passed its health check, and none
-of its ports is known to fail or may be about to. A migration must have completed, and what a running service requires
-must not be stopped or gone.
+`judge_working` applies these rules in order. A failure is *final* if waiting cannot help.
+
+    `up` has started it                                                         otherwise not yet
+    it is not stopped, and neither is a service that it requires                final
+    it has no trouble, and a server has not exited, even with code 0            final, unless new tasks will come
+    each health check has just passed                                           not yet
+    every replica is healthy or has completed, and a migration has completed    not yet
+    a task that follows an early crash has run twice as long                    not yet
+    a server listens, unless its port is excused (`ports.closed`)               not yet
 """
 
 import enum
@@ -11,26 +17,29 @@ from collections.abc import Mapping, Sequence
 from msgspec import Struct
 
 from swarmtui.health.obstacles import find_obstacle
-from swarmtui.health.readiness import describe_progress
-from swarmtui.health.troubles import Trouble, TroubleKind, Wording
-from swarmtui.health.verdict import ServiceVerdict, find_troubles, starting_webs
+from swarmtui.health.ports.closed import closed_port_trouble
+from swarmtui.health.ports.troubles import LISTEN_TIMEOUT_S, declared_ports
+from swarmtui.health.readiness import WORKING, describe_progress, is_younger, why_not_ready
+from swarmtui.health.troubles import Trouble, TroubleKind, Wording, stopped_container_trouble
+from swarmtui.health.verdict import ServiceVerdict, find_troubles
 from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.health import HEALTHY_AFTER_S, CheckKind, enabled_health_check, is_paused, seconds_in_state
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.servers import is_server
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S
 from swarmtui.objects.slots.exits import TaskExit
-from swarmtui.objects.slots.lifecycle import is_runnable
+from swarmtui.objects.slots.lifecycle import is_runnable, is_running
 from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import DependencyCondition
 from swarmtui.objects.updates import current_update
+from swarmtui.util.prose import join_names
 from swarmtui.wire.host_calls import HostReport
 
 
 class HealthPoll(Struct, frozen=True, kw_only=True):
-    """One poll of `wait_healthy`. `reasons` says, by name, why some of the awaited services are not healthy."""
+    """One look at the cluster. `services` and `tasks` include those that are not awaited."""
 
     awaited: Sequence[ServiceVerdict]
-    reasons: Mapping[str, str]
     services: Sequence[Service]
     tasks: Sequence[Task]
     nodes: Sequence[Node]
@@ -72,24 +81,62 @@ def judge_working(verdict: ServiceVerdict, poll: HealthPoll, check_failures: Map
     service = verdict.service
     name = service.name
     evidence = _evidence(verdict)
-    if service.held:
-        return Finding(service, evidence, f"up has not started {name} yet")
+    if service.held or (service.left_out and name in poll.host.selected_services):
+        return Finding(service, evidence, f"up has not started {name} yet; if it has ended, run: swarmtui up --wait")
     if service.stopped:
         return Finding(service, evidence, f"{name} is stopped; start it with: swarmtui start {name}", is_final=True)
     if service.wants_none:
-        return Finding(service, evidence, f"{name} is scaled to 0", is_final=True)
+        return Finding(service, evidence, why_not_ready_to_work(verdict, poll))
     if lacking := _lacking_dependency(verdict, poll.services):
         return Finding(service, evidence, lacking, is_final=True)
-    recorded = next(iter(find_troubles([verdict], poll.host, poll.time)), None)
+    recorded = _recorded_trouble(verdict, poll)
     if recorded is not None and _has_failed_for_good(verdict, recorded, poll):
         return Finding(service, evidence, recorded.text, is_final=True, trouble=recorded)
     if trouble := _failed_check(verdict, check_failures) or recorded:
         return Finding(service, evidence, trouble.text, trouble=trouble)
     if reason := _why_not_yet(verdict, poll):
         return Finding(service, evidence, reason)
+    if trouble := _closed_port(verdict, poll):
+        return Finding(service, evidence, trouble.text, trouble=trouble)
     if any(task.id not in check_failures for task in tasks_to_check([verdict])):
         return Finding(service, evidence, f"the health check of {name} has not ended", lacks_only_checks=True)
     return Finding(service, evidence)
+
+
+def why_not_ready_to_work(verdict: ServiceVerdict, poll: HealthPoll) -> str:
+    """Say what the records alone have against the service, or return ""."""
+    return why_not_ready(verdict, WORKING, poll.time)
+
+
+def describe_removed(poll: HealthPoll) -> str:
+    """Name the services that the latest `up` has selected and the cluster lacks, or return "".
+
+    An `up` that has yet to start some services may also have yet to create these.
+    """
+    selected_names = set(poll.host.selected_services)
+    if any(service.held or (service.left_out and service.name in selected_names) for service in poll.services):
+        return ""
+    removed = sorted(selected_names.difference(service.name for service in poll.services))
+    if not removed:
+        return ""
+    return f"the cluster lacks {join_names(removed)}, which the latest up selected; run: swarmtui up --wait"
+
+
+def _recorded_trouble(verdict: ServiceVerdict, poll: HealthPoll) -> Trouble | None:
+    """A migration is meant to exit, even if it has inherited the ports or the command of a server."""
+    troubles = find_troubles([verdict], poll.host, poll.time)
+    if _is_migration(verdict, poll) and not stopped_container_trouble(verdict.service, verdict.convergence):
+        return next((trouble for trouble in troubles if trouble.kind is not TroubleKind.EXITED), None)
+    return next(iter(troubles), None)
+
+
+def _is_migration(verdict: ServiceVerdict, poll: HealthPoll) -> bool:
+    return verdict.service.name in names_to_complete(poll.services)
+
+
+def _closed_port(verdict: ServiceVerdict, poll: HealthPoll) -> Trouble | None:
+    troubles = (closed_port_trouble(task, poll.services, poll.host) for task in verdict.tasks)
+    return next(filter(None, troubles), None)
 
 
 def _lacking_dependency(verdict: ServiceVerdict, services: Sequence[Service]) -> str:
@@ -141,21 +188,31 @@ def _failed_check(verdict: ServiceVerdict, check_failures: Mapping[str, str]) ->
 def _why_not_yet(verdict: ServiceVerdict, poll: HealthPoll) -> str:
     """Say why a service without a trouble is not known to work, or return ""."""
     name = verdict.service.name
-    host = poll.host
-    if name in poll.reasons:
+    if reason := why_not_ready_to_work(verdict, poll):
         obstacle = find_obstacle(verdict.service, poll, poll.time)
-        return f"{name} is not running, because {obstacle}" if obstacle else poll.reasons[name]
-    if verdict.convergence.running and name in names_to_complete(poll.services):
+        return f"{name} is not running, because {obstacle}" if obstacle else reason
+    if verdict.convergence.running and _is_migration(verdict, poll):
         return describe_progress(verdict, must_complete=True)
     if crash := _crash_that_may_recur(verdict, poll.time):
         return f"{name} crashed recently and is being monitored: {crash.why}"
-    may_be_closed = name in host.reloading_services or starting_webs([verdict], host)
+    return _why_ports_are_not_known(verdict, poll)
+
+
+def _why_ports_are_not_known(verdict: ServiceVerdict, poll: HealthPoll) -> str:
+    name = verdict.service.name
+    host = poll.host
     reported_ids = {ports.task_id for ports in host.task_ports or ()}
-    if host.has_outdated_ports and (may_be_closed or any(task.id in reported_ids for task in verdict.tasks)):
+    is_reloading = name in host.reloading_services
+    if host.has_outdated_ports and (is_reloading or any(task.id in reported_ids for task in verdict.tasks)):
         return describe_unchecked_ports(name)
-    if may_be_closed:
+    if is_reloading:
         return f"{name} does not answer on its port"
-    return ""
+    # The host may learn of a new task after the managers. One that it never reports is not held against it.
+    new_tasks = (task for task in verdict.tasks if is_running(task) and is_younger(task, LISTEN_TIMEOUT_S, poll.time))
+    if any(is_server(task) and declared_ports(task) and task.id not in reported_ids for task in new_tasks):
+        return describe_unchecked_ports(name)
+    closed = (published.port for published in host.published if published.service == name and not published.listening)
+    return next((f"port {port} of {name} is not listening" for port in closed), "")
 
 
 def describe_unchecked_ports(name: str) -> str:

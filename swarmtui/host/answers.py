@@ -40,7 +40,7 @@ class HostForAnswers(Protocol):
     @property
     def is_shutting_down(self) -> bool: ...
     def report(self) -> host_calls.HostReport: ...
-    async def poll_tasks(self) -> None: ...
+    async def poll_tasks(self, *, reads_all_ports: bool) -> None: ...
     def shut_down(self) -> None: ...
     async def wait_until_down(self) -> None: ...
 
@@ -56,7 +56,7 @@ class CallHandlers:
         power = self._host.power
         match call:
             case host_calls.GetHost():
-                return self._report()
+                return self._report(call)
             case host_calls.GetFaults():
                 return power.find_faults(call)
             case Observe():
@@ -107,8 +107,8 @@ class CallHandlers:
             raise CallRejected("not-here", "no such node on this machine")
         return journal_directory(self._host.layout.directory, node.name)
 
-    async def _report(self) -> host_calls.HostReport:
-        await self._host.poll_tasks()
+    async def _report(self, call: host_calls.GetHost) -> host_calls.HostReport:
+        await self._host.poll_tasks(reads_all_ports=call.reads_all_ports)
         return self._host.report()
 
     async def _run_operation(self, operation: Callable[[], Awaitable[str | Done]]) -> Done:

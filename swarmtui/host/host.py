@@ -23,6 +23,7 @@ from swarmtui.agent.task.sweep import find_marked
 from swarmtui.datadir.certificates import Renewals, provide_node_files
 from swarmtui.datadir.credentials import load_role_credentials
 from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.markers.given.file import finish_upgrade, read_given
 from swarmtui.datadir.members import why_removed
 from swarmtui.datadir.output_directory import journal_directory, prune_orphans, prune_task_output
 from swarmtui.datadir.private_files import provide_private_files
@@ -101,6 +102,7 @@ class Host:
         self.events = events
         self.node_registry = NodeRegistry(self.layout, manifest, events)
         provide_private_files(self.layout, manifest)
+        finish_upgrade(directory)
         self._credentials = load_role_credentials(directory, "host")
         self._node_client = NodeClient(self._credentials)
         self._feed = Feed(manifest.managers, self._node_client, self._on_records_changed)
@@ -267,10 +269,11 @@ class Host:
         """Wait until every node has stopped."""
         await self._shutdown.done.wait()
 
-    async def poll_tasks(self) -> None:
+    async def poll_tasks(self, *, reads_all_ports: bool = False) -> None:
         """Bring the facts for `report` up to date. A poll that takes longer goes on, for the next report."""
+        refresh_ports = partial(self._listeners.refresh, reads_all=reads_all_ports)
         with trio.move_on_after(TASK_POLL_WAIT_S):
-            await run_concurrently([self._listeners.refresh, self._frozen.refresh, self._wrong_servers.refresh])
+            await run_concurrently([refresh_ports, self._frozen.refresh, self._wrong_servers.refresh])
 
     def report(self) -> HostReport:
         frozen_task_ids = self._frozen.frozen_task_ids()
@@ -295,6 +298,7 @@ class Host:
             task_ports=self._listeners.task_ports(),
             has_outdated_ports=self._listeners.is_outdated,
             port_notes=self._listeners.notes(frozen_task_ids),
+            selected_services=read_given(self.layout.directory).latest_up.selected_services,
             wrong_connections=self._wrong_servers.report(),
             timed_task_ids=self.task_timers.task_ids,
         )

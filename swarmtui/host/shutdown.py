@@ -10,8 +10,7 @@ import trio
 
 from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.markers.piped_env import forget_piped_env
-from swarmtui.datadir.markers.saved_shell import forget_shell
+from swarmtui.datadir.markers.given.private import forget_values
 from swarmtui.datadir.markers.step_runs import STEP_RUNS_NAME
 from swarmtui.datadir.markers.synced_files import SYNCED_NAME
 from swarmtui.engine.leftovers import remove_all_containers, remove_exited_containers, remove_unused_networks
@@ -121,8 +120,7 @@ class Shutdown:
         nodes = [self._layout.node(node.name).directory for node in self._registry.manifest.nodes]
         shutil.rmtree(self._layout.directory / SYNCED_NAME, ignore_errors=True)
         shutil.rmtree(self._layout.directory / STEP_RUNS_NAME, ignore_errors=True)
-        forget_piped_env(self._layout.directory)
-        forget_shell(self._layout.directory, self._registry.manifest.id)
+        forget_values(self._layout.directory, self._registry.manifest.id)
         await remove_all_containers(nodes, self._registry.manifest.id, self._emit)
         self._emit("every node has stopped")
         self.done.set()

@@ -185,8 +185,6 @@ def _parse_command(options: Mapping[str, Any], words: list[str], advise: DockerA
         return Parsed(cluster=cluster, format=_parse_format_option(form, ()), help=text, project=project)
     if help_asked:
         return Parsed(command.name, help=command_help(command))
-    if "docker" in options:
-        command = _with_detach_off(command)
     command = _with_progress_default(with_hidden_options(command), options.get("progress"))
     parsed = _parse_arguments(command, rest, cluster, form, line)
     is_plain = (
@@ -197,15 +195,6 @@ def _parse_command(options: Mapping[str, Any], words: list[str], advise: DockerA
     )
     style_options = frozenset(options.keys() & _PLAIN_VARIABLES.keys())
     return parsed._replace(project=project, is_plain=is_plain, style_options=style_options, words=tuple(rest))
-
-
-def _with_detach_off(command: IndexedCommand) -> IndexedCommand:
-    """Turn `--detach` off where it is on by default, so that with `--docker` even `stack deploy` waits."""
-    parameters = (
-        parameter._replace(default=False) if parameter.name == "detach" and parameter.default else parameter
-        for parameter in command.parameters
-    )
-    return command._replace(parameters=tuple(parameters))
 
 
 def _with_progress_default(command: IndexedCommand, progress: str | None) -> IndexedCommand:

@@ -91,6 +91,7 @@ def new_task(
         streak=failure_streak(attempts, wall),
         first_failure=_inherited_first_failure(last, service, wall) if last else "",
         image_id=service.image_id,
+        follows_compose=service.follows_compose,
         container_token=service.container_token,
         volumes_token=service.volumes_token,
         needs_pin=bool(service.image_id) and is_rolling_back(service),  # a rollback must run exactly the earlier image

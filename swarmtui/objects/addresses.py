@@ -6,13 +6,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from swarmtui.objects.fixed_ports import fixed_target_port, is_bound_directly
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig, ServiceSpec, TaskSpec, replicas_of
-from swarmtui.objects.states import TaskState
 from swarmtui.objects.templates import fill_template
 
 LOOPBACK = "127.0.0.1"
-SERVER_NAME = "web"  # by convention, the line of a Procfile that serves its `PORT`
-# The word PORT, or the use of a variable such as $APP_PORT or ${PORT_HTTP}, but not of $REPORT_DIR.
-_PORT_VARIABLE = re.compile(r"\bPORT\b|\$\{?(\w*_)?PORT(_|\b)")
 
 
 def published_addresses(services: Iterable[ServiceSpec]) -> Mapping[str, str]:
@@ -79,17 +75,6 @@ def fixed_process_ports(task: Task) -> list[int]:
     ports.add(slot_port(task.spec, task.slot))
     forwarded_ports = {port.published_port for port in task.ports if not is_bound_directly(port)}
     return sorted(filter(None, ports - forwarded_ports))
-
-
-def expected_slot_port(task: Task) -> int:
-    """Return the `PORT` of a running Procfile line that will probably listen on it, or 0. Every line gets one."""
-    is_expected = is_likely_server(task.service_name, task.spec) and task.status.state is TaskState.RUNNING
-    return slot_port(task.spec, task.slot) if is_expected else 0
-
-
-def is_likely_server(service_name: str, spec: TaskSpec) -> bool:
-    """Whether the service is named `web`, or its command mentions a port variable."""
-    return service_name == SERVER_NAME or any(map(_PORT_VARIABLE.search, spec.container_spec.args))
 
 
 def address_variable(service: str) -> str:

@@ -17,6 +17,13 @@ def is_compose_container(spec: TaskSpec) -> bool:
     return spec.is_container and spec.container_spec.labels.get(COMPOSE_LABEL) == "true"
 
 
+def keeps_running_while_unhealthy(task: Task) -> bool:
+    """A process of a Compose file or Procfile follows this rule of Compose too, unless its label says otherwise."""
+    if task.spec.is_container:
+        return is_compose_container(task.spec)
+    return task.follows_compose and task.spec.container_spec.labels.get(COMPOSE_LABEL) != "false"
+
+
 def volumes_inside_binds(spec: TaskSpec) -> set[str]:
     """Return the paths of the anonymous volumes that a Compose file declares inside a bind mount."""
     mounts = spec.container_spec.mounts if is_compose_container(spec) else ()

@@ -67,6 +67,13 @@ def health_timing(health: HealthConfig) -> HealthTiming:
     )
 
 
+def stated_start_s(health: HealthConfig) -> float:
+    """Return how long a task may take to pass this check for the first time. Timings that are not stated count as 0."""
+    timing = health_timing(health)
+    retries_s = timing.retries * timing.interval_s if health.retries or health.interval_ns else 0.0
+    return timing.start_period_s + retries_s + health.timeout_ns / SECOND_NS
+
+
 def enabled_health_check(container: ContainerSpec) -> HealthConfig | None:
     return _if_enabled(container.healthcheck)
 

@@ -105,6 +105,7 @@ class ClusterFile:
     builds: Mapping[str, Build] = frozendict()  # images to build, by service
     default_platform: str = ""  # DOCKER_DEFAULT_PLATFORM, which the services' specs already include
     ignores_orphans: bool = False  # whether COMPOSE_IGNORE_ORPHANS turns off the warning about them
+    follows_compose: bool = attrs.field(default=False, eq=False)  # it is a Compose file or Procfile, and no stack
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
     protected_volumes: frozenset[str] = frozenset()  # see `compose.volumes.protected_volumes`
     volume_names: Mapping[str, str] = frozendict()  # the `name` of each volume that has one, by its key
@@ -223,6 +224,7 @@ def parse_project(
         volume_names=names_by_key,
         builds=services.builds,
         default_platform=default_platform(environment, is_stack=is_stack),
+        follows_compose=not is_cluster_file(root.source) and not is_stack,
         ignores_orphans=is_yaml(files[0].name) and not is_stack and _ignores_orphans(environment),
         service_profiles=services.profiles,
         notes=tuple(notes),

@@ -24,6 +24,7 @@ class Settings:
     files: Sequence[str] = ()
     accepted_ports: frozenset[int] = frozenset()
     is_strict: bool = True
+    timeout_s: float | None = None  # for a start and for a reset
     file_name: str = ""  # of the file that has these settings, if any
     is_xdist_worker: bool = False  # whether other processes run tests of the same project
 
@@ -80,7 +81,7 @@ class Clusters:
             warn_of_allowed_uses(self._allowed_uses)
 
     def _start(self, files: Sequence[Path | str], options: Mapping[str, Any], *, is_shared: bool) -> RunningCluster:
-        defaults = {"build": True, "strict": self._settings.is_strict}
+        defaults = {"build": True, "strict": self._settings.is_strict, "timeout_s": self._settings.timeout_s}
         connection = start(*(files or self._settings.files), **{**defaults, **options})
         assert isinstance(connection, TemporaryConnection)
         accepted_ports = (*self._settings.accepted_ports, *connection.request.accept_ports)
@@ -103,7 +104,7 @@ class Clusters:
         blocks_other_workers = self._settings.is_xdist_worker and bool(connection.fixed_ports)
         self._running = RunningCluster(
             cluster,
-            Resetter(cluster),
+            Resetter(cluster, connection.request.timeout_s),
             is_shared and not blocks_other_workers,
             connection.port_uses,
             old_port_check,

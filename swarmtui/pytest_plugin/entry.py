@@ -13,6 +13,7 @@ if TYPE_CHECKING:
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("swarmtui_files", "the project's files, relative to the root directory", type="args")
     parser.addini("swarmtui_accept_ports", "ports on which another program may listen", type="args")
+    parser.addini("swarmtui_timeout", "how long to wait until the project works, such as 2m", default="")
     parser.addini(
         "swarmtui_strict",
         "refuse to start beside a database or port that a test could reach",

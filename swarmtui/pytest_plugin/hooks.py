@@ -8,6 +8,7 @@ import attrs
 import pytest
 
 from swarmtui.client import BlockingCluster, ClientError, StartFailed
+from swarmtui.commands.options.compose import parse_seconds
 from swarmtui.datadir.old_port_uses import OldPortUse
 from swarmtui.pytest_plugin.clusters import Clusters, RunningCluster, Settings
 from swarmtui.pytest_plugin.report import describe_misses, real_time, report_sections
@@ -174,6 +175,18 @@ def _read_strict(config: pytest.Config) -> bool:
         raise pytest.fail.Exception("swarmtui_strict must be true or false", pytrace=False) from None
 
 
+def _read_timeout(config: pytest.Config) -> float | None:
+    failure = pytest.fail.Exception('swarmtui_timeout must be a positive duration, such as "2m"', pytrace=False)
+    try:
+        text = config.getini("swarmtui_timeout")
+        timeout_s = parse_seconds(text) if text else None
+    except TypeError, ValueError, pytest.UsageError:
+        raise failure from None
+    if timeout_s is not None and timeout_s <= 0:
+        raise failure
+    return timeout_s
+
+
 def _read_settings(config: pytest.Config) -> Settings:
     ports = [str(port) for port in _read_accepted_ports(config)]
     if invalid := [port for port in ports if not port.isdecimal()]:
@@ -183,6 +196,7 @@ def _read_settings(config: pytest.Config) -> Settings:
         files=config.getini("swarmtui_files"),
         accepted_ports=frozenset(map(int, ports)),
         is_strict=_read_strict(config),
+        timeout_s=_read_timeout(config),
         file_name=config.inipath.name if config.inipath else "",
         is_xdist_worker=hasattr(config, "workerinput"),  # set by pytest-xdist
     )

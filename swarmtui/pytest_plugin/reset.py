@@ -11,18 +11,21 @@ import attrs
 from swarmtui.client import BlockingCluster, ClientError, Consistency, FaultMissedWarning, NoCluster, NoHost
 from swarmtui.client.errors import TryAgain
 from swarmtui.client.waiting import POLL_INTERVAL_S
-from swarmtui.health.ports.troubles import LISTEN_TIMEOUT_S
 from swarmtui.health.verdict import ServiceVerdict, judge_service, newest_tasks
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.health import enabled_health_check, is_paused, is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.servers import is_server
 from swarmtui.objects.slots.crash_loops import list_exits
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.wire.host_calls import Heal, Power
 
 RESET_TIMEOUT_S = 60.0
-ROUND_S = 1.0  # between checks for more services to start; a node reports its lost tasks only when it is back
+# A reset looks for more services to start after each round, because a node reports its lost tasks only when it is back.
+# The rounds grow, because each one runs the health checks again, and those may be slow.
+FIRST_ROUND_S = 1.0
+ROUND_SHARE = 0.5  # of the time that the reset has taken so far
 STARTS_MAX = 3  # of one service in one reset
 HOST_TIMEOUT_S = 10.0
 
@@ -129,9 +132,8 @@ def _is_down(verdict: ServiceVerdict, initial: ClusterBaseline) -> bool:
 
 def _has_completed_script(verdict: ServiceVerdict) -> bool:
     """Whether a script, such as a migration, has exited with code 0 and was not interrupted. It must not run again."""
-    spec = verdict.service.spec
-    is_server = spec.endpoint_spec.ports or enabled_health_check(spec.task_template.container_spec)
-    if is_server or not verdict.completed_tasks:
+    has_check = enabled_health_check(verdict.service.spec.task_template.container_spec)
+    if is_server(verdict.service) or has_check or not verdict.completed_tasks:
         return False
     return not any(task.status.ended_by_user for task in newest_tasks(verdict.tasks))
 
@@ -151,18 +153,21 @@ class Resetter:
     It keeps three states to compare: that initial one, the last one that was healthy, and the latest one that it read.
     """
 
-    def __init__(self, cluster: BlockingCluster) -> None:
+    def __init__(self, cluster: BlockingCluster, timeout_s: float | None = None) -> None:
         self._cluster = cluster
+        self._timeout_s = timeout_s or RESET_TIMEOUT_S
         self._initial_state = self._healthy_state = self._latest_state = self._read_state()
 
     def reset(self) -> bool:
         """Return whether another test may use the cluster. Raises ClientError if it does not become healthy."""
-        deadline = time.monotonic() + RESET_TIMEOUT_S
+        began = time.monotonic()
+        deadline = began + self._timeout_s
         starts = Counter[str]()
         before = self._healthy_state
         while True:
+            waited_s = time.monotonic() - began
             try:
-                self._repair(starts)
+                self._repair(starts, round_s=max(FIRST_ROUND_S, waited_s * ROUND_SHARE))
             except NoHost, NoCluster:  # the test shut it down
                 return False
             except ClientError:
@@ -199,10 +204,10 @@ class Resetter:
             return self.reset()
         return False
 
-    def _repair(self, starts: Counter[str]) -> None:
+    def _repair(self, starts: Counter[str], round_s: float) -> None:
         """Undo the faults and start what is down, counting the starts of each service in `starts`.
 
-        Raises ClientError unless all services are healthy within ROUND_S.
+        Raises ClientError unless all services work within `round_s`.
         """
         host = self._cluster.host.report(HOST_TIMEOUT_S)
         if host.is_shutting_down:
@@ -224,10 +229,7 @@ class Resetter:
             if not starts[name]:  # it may crash again until its dependencies are back
                 self._cluster.host.power(f"service/{name}", "restart")
                 starts[name] += 1
-        self._cluster.services.wait_healthy(timeout_s=ROUND_S)
-        # The short wait above also succeeds if it times out while a Procfile's server is not listening yet. So wait
-        # again, for as long as such a server may take.
-        self._cluster.services.wait_healthy(timeout_s=LISTEN_TIMEOUT_S)
+        self._cluster.services.wait_healthy(timeout_s=round_s)
         self._healthy_state = self._latest_state = self._read_state()
 
     def _read_state(self) -> ClusterBaseline:

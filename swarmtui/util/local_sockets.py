@@ -2,7 +2,7 @@
 
     CLUSTER-HASH        the admin socket of a node or a host
     CLUSTER-HASH-PID    the socket of a warm process; PID is the host's pid
-    CLUSTER.shell       a file with the variables of the latest `up` (`datadir.markers.saved_shell`)
+    CLUSTER.shell.json  a file with the variables of the latest `up` (`datadir.markers.given.private`)
 
 A warm process has swarmtui already imported, so it runs commands quickly. It may serve only commands with the same
 interpreter, package, user and namespaces, so its HASH is computed from these. `installed_code_hash` detects upgrades.

@@ -3,7 +3,7 @@
 Commands run against five managers, two workers and two services. With the warm process, the result is the median of
 three rounds of nine runs; without it (`SWARMTUI_WARM=0`), of one round. Help and completion need no cluster. The
 baselines are an empty Python program and, where root can start an engine, `docker node ls`. `status --wait` never uses
-the warm process; it runs the passing health check of three replicas, after its 2 s for reloaders.
+the warm process; it runs the passing health check of three replicas.
 """
 
 import contextlib

@@ -1,7 +1,7 @@
 """An in-process fake of the client's `Cluster`, backed by the real store."""
 
 import contextlib
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -10,6 +10,7 @@ import attrs
 from swarmtui.client.errors import ClientError, Conflict, NoQuorum, NotReached, Refused
 from swarmtui.client.nodes import Nodes
 from swarmtui.client.tasks import TaskLine
+from swarmtui.client.verdict.fresh_checks import recheck_unhealthy
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.health.managers.assessment import Quorum
 from swarmtui.health.managers.partitions import cut_pairs, sorted_pairs
@@ -363,6 +364,9 @@ class FakeCluster:
             node.id, name, node.address, 100, "manager", role, 7, leader, leader, 1, 412, 412, 412, 0, voters,
             tuple(id for id, _ in voters), role == "leader", None, None, None, (), NOW, 0.5,
         )  # fmt: skip
+
+    async def recheck_unhealthy(self, tasks: Iterable[Task]) -> bool:
+        return await recheck_unhealthy(self, tasks)
 
     async def stream(self, node: str, call: Any) -> AsyncIterator[Any]:
         assert isinstance(call, TaskOutput)

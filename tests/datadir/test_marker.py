@@ -6,11 +6,9 @@ import pytest
 
 from swarmtui.datadir.markers.adopted_volumes import adopted_volumes, record_adopted_volume
 from swarmtui.datadir.markers.kept_volumes import keep_volume, kept_volumes
-from swarmtui.datadir.markers.shell_variables import record_withheld_names, withheld_names
 from swarmtui.storage.files import REAL
 
 KINDS = [
-    (lambda directory, key: record_withheld_names(directory, [key], Path("stack.yaml")), withheld_names),
     (lambda directory, key: record_adopted_volume(directory, key, key), adopted_volumes),
     (keep_volume, kept_volumes),
 ]

@@ -6,25 +6,21 @@ import attrs
 import pytest
 
 from swarmtui.health.convergence import compute_convergence
-from swarmtui.health.readiness import CHANGE, TEST, UP, has_exited_before_healthy, why_not_ready
+from swarmtui.health.readiness import CHANGE, UP, WORKING, has_exited_before_healthy, why_not_ready
 from swarmtui.health.troubles import diagnose_service
 from swarmtui.health.verdict import judge_service
-from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import (
     ContainerSpec,
-    Dependency,
-    EndpointSpec,
     GlobalMode,
     HealthConfig,
     NodeSpec,
-    PortConfig,
     ReplicatedMode,
     RestartPolicy,
     ServiceSpec,
     TaskSpec,
 )
-from swarmtui.objects.states import DependencyCondition, NodeState, RestartCondition, TaskState
+from swarmtui.objects.states import NodeState, RestartCondition, TaskState
 
 NOW = 1000.0
 WEB = Service(id="web", spec=ServiceSpec("web", mode=ReplicatedMode(2)), spec_version=5)
@@ -37,7 +33,7 @@ def task(slot: int, state: TaskState = TaskState.RUNNING, *, age_s: float = 5, e
 
 
 def why(*tasks: Task, service: Service = WEB, off: Collection[str] = ()) -> str:
-    return why_not_ready(judge_service(service, tasks, [], off), TEST, NOW)
+    return why_not_ready(judge_service(service, tasks, [], off), WORKING, NOW)
 
 
 @pytest.mark.parametrize(
@@ -89,7 +85,7 @@ def test_the_reason_says_that_a_task_on_a_lost_node_will_not_be_replaced() -> No
     nodes = {"n1": Node(id="n1", spec=NodeSpec(name="n1"), status=NodeStatus(NodeState.DOWN))}
     lost = task(1, spec=never, desired_state=TaskState.SHUTDOWN)
     verdict = judge_service(service, [lost], list(nodes.values()), ["n1"])
-    assert why_not_ready(verdict, TEST, NOW).endswith("will not be restarted: n1 is down")
+    assert why_not_ready(verdict, WORKING, NOW).endswith("will not be restarted: n1 is down")
 
 
 def test_a_global_service_needs_all_its_tasks_and_at_least_one() -> None:
@@ -137,36 +133,20 @@ def test_tasks_that_the_user_killed_make_no_crash_loop() -> None:
     assert why(task(1), task(2), *crashes(last_s=6, healthy_s=2, ended_by_user=True)) == ""
 
 
-@pytest.mark.parametrize(
-    ("has_port", "has_check", "healthy_s", "is_awaited", "reason"),
-    [
-        (True, False, 3, False, "it publishes a port"),
-        (True, True, 0, False, "it publishes a port"),
-        (False, True, 0, False, ""),
-        (False, True, 3, False, ""),
-        (False, False, 0, False, ""),
-        (True, True, 0, True, ""),
-    ],
-)
-def test_a_server_that_exited_with_0_has_not_completed(has_port, has_check, healthy_s, is_awaited, reason) -> None:
+@pytest.mark.parametrize(("has_check", "healthy_s"), [(False, 0), (True, 0), (True, 3)])
+def test_an_exit_with_0_before_the_check_has_passed_is_noticed(has_check, healthy_s) -> None:
     container = ContainerSpec(healthcheck=HealthConfig(("TCP",)) if has_check else None)
     spec = TaskSpec(container, restart_policy=RestartPolicy(RestartCondition.NONE))
-    ports = (PortConfig(published_port=80),) * has_port
-    service = attrs.evolve(WEB, spec=ServiceSpec("web", task_template=spec, endpoint_spec=EndpointSpec(ports)))
-    condition = DependencyCondition.COMPLETED if is_awaited else DependencyCondition.STARTED
-    other = Service(id="other", spec=ServiceSpec("other", depends_on=(Dependency("web", condition),)))
-    ended = task(1, TaskState.COMPLETE, desired_state=TaskState.SHUTDOWN, spec=spec, ports=ports)
+    service = attrs.evolve(WEB, spec=ServiceSpec("web", task_template=spec))
+    ended = task(1, TaskState.COMPLETE, desired_state=TaskState.SHUTDOWN, spec=spec)
     verdict = judge_service(service, [with_status(ended, healthy_s=healthy_s)], [])
     assert has_exited_before_healthy(verdict) == (has_check and not healthy_s)
-    found = why_not_ready(verdict, TEST, NOW, must_complete="web" in names_to_complete([other]))
-    assert reason in found
-    assert bool(found) is bool(reason)
 
 
 @pytest.mark.parametrize(
     ("tasks", "facts", "ready_for"),
     [
-        ([task(2)], {}, [UP, CHANGE, TEST]),
+        ([task(2)], {}, [UP, CHANGE, WORKING]),
         ([task(2)], {"frozen": ["t2"]}, [UP, CHANGE]),
         ([task(2)], {"off": ["n2"]}, []),
         ([task(2, TaskState.STARTING)], {}, []),
@@ -177,4 +157,4 @@ def test_a_server_that_exited_with_0_has_not_completed(has_port, has_check, heal
 )
 def test_each_policy_has_its_own_condition_for_readiness(tasks, facts, ready_for) -> None:
     verdict = judge_service(WEB, [task(1), *tasks], [], **facts)
-    assert [policy for policy in (UP, CHANGE, TEST) if not why_not_ready(verdict, policy, NOW)] == ready_for
+    assert [policy for policy in (UP, CHANGE, WORKING) if not why_not_ready(verdict, policy, NOW)] == ready_for

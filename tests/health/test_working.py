@@ -1,4 +1,4 @@
-"""The verdict of `status --wait` on one service."""
+"""The verdict on one service."""
 
 import attrs
 import pytest
@@ -7,9 +7,18 @@ from swarmtui.health.verdict import judge_service
 from swarmtui.health.working import HealthPoll, judge_working
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.specs import Dependency, NodeSpec, ReplicatedMode, ServiceSpec
-from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
-from swarmtui.wire.host_calls import HostReport
+from swarmtui.objects.specs import (
+    Dependency,
+    EndpointSpec,
+    NodeSpec,
+    PortConfig,
+    ReplicatedMode,
+    RestartPolicy,
+    ServiceSpec,
+    TaskSpec,
+)
+from swarmtui.objects.states import DependencyCondition, NodeState, RestartCondition, TaskState
+from swarmtui.wire.host_calls import HostReport, SilentPort, TaskPorts
 
 NOW = 1000.0
 NODE = Node(id="n", spec=NodeSpec("n1"), status=NodeStatus(NodeState.READY))
@@ -26,16 +35,27 @@ def scaled_to_zero(service: Service) -> Service:
     return attrs.evolve(service, spec=attrs.evolve(service.spec, mode=ReplicatedMode(0)))
 
 
-def judge(service, *others, health="", checks={}, reasons={}, reloading=(), is_outdated=False):  # noqa: B006
-    status = TaskStatus(TaskState.RUNNING, timestamp=NOW - 60, health=health)
-    tasks = [Task(id="t", service_id=service.id, service_name=service.name, slot=1, node_id="n", status=status)]
-    verdict = judge_service(service, tasks, [NODE])
-    host = HostReport(
-        "shop", "c", 1, (), (), (), (), "/shop", reloading_services=reloading, has_outdated_ports=is_outdated
+def published(service: Service, port: PortConfig) -> Service:
+    return attrs.evolve(service, spec=attrs.evolve(service.spec, endpoint_spec=EndpointSpec((port,))))
+
+
+def judge(service, *others, state=TaskState.RUNNING, health="", checks={}, closed=0, **of_host):  # noqa: B006
+    """Judge a service with one task. `closed` is the port on which that does not listen."""
+    task = Task(
+        id="t",
+        service_id=service.id,
+        service_name=service.name,
+        slot=1,
+        node_id="n",
+        spec=service.spec.task_template,
+        ports=service.spec.endpoint_spec.ports,
+        desired_state=TaskState.SHUTDOWN if state.is_terminal else TaskState.RUNNING,
+        status=TaskStatus(state, timestamp=NOW - 60, health=health),
     )
-    poll = HealthPoll(
-        awaited=[verdict], reasons=reasons, services=[service, *others], tasks=tasks, nodes=[NODE], host=host, time=NOW
-    )
+    ports = TaskPorts("t", missing=SilentPort(service.name, task.name, closed) if closed else None)
+    host = HostReport("shop", "c", 1, (), (), (), (), "/shop", task_ports=(ports,), **of_host)
+    verdict = judge_service(service, [task], [NODE])
+    poll = HealthPoll(awaited=[verdict], services=[service, *others], tasks=[task], nodes=[NODE], host=host, time=NOW)
     return judge_working(verdict, poll, checks)
 
 
@@ -44,7 +64,6 @@ def judge(service, *others, health="", checks={}, reasons={}, reloading=(), is_o
     [
         (web(), [], ""),
         (web(run_state=RunState.STOPPED), [], "web is stopped"),
-        (scaled_to_zero(web()), [], "web is scaled to 0"),
         (web(REQUIRED), [DB], ""),
         (web(REQUIRED), [], "web requires db, which is gone"),
         (web(REQUIRED), [STOPPED_DB], "web requires db, which is stopped"),
@@ -68,12 +87,65 @@ def test_what_no_wait_can_cure_is_final(service, others, reason):
         (web(), {"health": "healthy", "checks": {"t": ""}}, "", False),
         (web(), {"health": "healthy"}, "the health check of web has not ended", True),
         (web(), {"health": "healthy", "checks": {"t": "HTTP 500"}}, "web is unhealthy: HTTP 500", False),
-        (web(), {"health": "healthy", "reloading": ("web",)}, "web does not answer on its port", False),
-        (web(), {"reloading": ("web",), "is_outdated": True}, "the ports of web have not been checked yet", False),
-        (web(), {"reasons": {"web": "web has 0 of 1 healthy tasks"}}, "web has 0 of 1 healthy tasks", False),
+        (web(), {"health": "healthy", "reloading_services": ("web",)}, "web does not answer on its port", False),
+        (
+            web(),
+            {"reloading_services": ("web",), "has_outdated_ports": True},
+            "the ports of web have not been checked yet",
+            False,
+        ),
+        (web(), {"state": TaskState.STARTING}, "web has 0 of 1 healthy tasks", False),
         (web(run_state=RunState.HELD), {}, "up has not started web yet", False),
+        (web(run_state=RunState.LEFT_OUT), {"selected_services": ("web",)}, "up has not started web yet", False),
     ],
 )
 def test_what_may_still_pass_is_awaited(service, facts, reason, lacks_only_checks):
     finding = judge(service, **facts)
-    assert (finding.reason, finding.is_final, finding.lacks_only_checks) == (reason, False, lacks_only_checks)
+    assert (finding.reason.partition(";")[0], finding.is_final, finding.lacks_only_checks) == (
+        reason,
+        False,
+        lacks_only_checks,
+    )
+
+
+FIXED = PortConfig(80, 80)
+PASSED = {"health": "healthy", "checks": {"t": ""}}
+CALLER = Service(id="ui", spec=ServiceSpec("ui", depends_on=(Dependency("web"),)))
+
+
+@pytest.mark.parametrize(
+    ("port", "others", "facts", "advice"),
+    [
+        (FIXED, [], {}, None),
+        (FIXED, [], {"closed": 80}, "or if that port may stay closed, give web a health check"),
+        (FIXED, [], {"closed": 80, **PASSED}, None),
+        (FIXED, [CALLER], {"closed": 80, **PASSED}, "or if that port may stay closed, remove it from the ports of web"),
+        (FIXED, [scaled_to_zero(CALLER)], {"closed": 80, **PASSED}, None),
+        (PortConfig(80), [], {"closed": 80, **PASSED}, "see: swarmtui logs web"),
+        (PortConfig(53, 53, protocol="udp"), [], {"closed": 53}, None),
+    ],
+)
+def test_a_server_must_listen_unless_its_check_excuses_the_port(port, others, facts, advice):
+    finding = judge(published(web(), port), *others, **facts)
+    assert not finding.is_final
+    if advice is None:
+        assert finding.reason == ""
+    else:
+        assert finding.reason == "nothing is listening on port 80 of web.1"
+        assert str(finding.trouble).endswith(advice)
+
+
+@pytest.mark.parametrize(
+    ("port", "condition", "works"),
+    [
+        (FIXED, DependencyCondition.STARTED, False),
+        (FIXED, DependencyCondition.COMPLETED, True),
+        (None, DependencyCondition.STARTED, True),
+    ],
+)
+def test_a_server_must_not_exit_unless_it_is_a_migration(port, condition, works):
+    once = TaskSpec(restart_policy=RestartPolicy(RestartCondition.NONE))
+    service = Service(id="web", spec=ServiceSpec("web", task_template=once))
+    caller = Service(id="ui", spec=ServiceSpec("ui", depends_on=(Dependency("web", condition),)))
+    finding = judge(published(service, port) if port else service, caller, state=TaskState.COMPLETE)
+    assert (not finding.reason, not finding.is_final) == (works, works)

@@ -27,6 +27,13 @@ Serve = Callable[[trio.SocketStream], Awaitable[None]]
 CLUSTER_ID = "ports"
 
 
+class PortsOfEarlierListeners(PublishedPorts):
+    """The ports of services that have listened before, so that they accept callers from the start."""
+
+    def _may_have_listener(self, published) -> bool:
+        return True
+
+
 @attrs.define
 class PublishedService:
     """A service `web` whose tasks are listeners in this process, and its published ports."""
@@ -34,6 +41,7 @@ class PublishedService:
     port: int
     nursery: trio.Nursery
     directory: Path = Path(os.devnull)
+    is_new: bool = False  # whether its port refuses callers until a task listens
     task_address: str = "127.0.0.1"
     view: ManagerView = attrs.field(factory=ManagerView)
     dead: set[str] = attrs.field(factory=set)
@@ -50,9 +58,8 @@ class PublishedService:
         self.network = TaskNetwork(self.directory, CLUSTER_ID, lambda: self.view, set, self.events)
         guard = PortGuard(CLUSTER_ID, self.directory, self.events, self.directory)
         self.listeners = ListenerWatch(self.directory, lambda: self.view, self.power)
-        self.ports = PublishedPorts(
-            lambda: self.view, self.power, self.events, self.network.proxy, guard, self.listeners
-        )
+        kind = PublishedPorts if self.is_new else PortsOfEarlierListeners
+        self.ports = kind(lambda: self.view, self.power, self.events, self.network.proxy, guard, self.listeners)
         self.publish("web", self.port)
 
     def power(self, node_id: str) -> Power:
@@ -137,9 +144,11 @@ class PublishedService:
 
 
 @asynccontextmanager
-async def published_service(directory: Path = Path(os.devnull)) -> AsyncIterator[PublishedService]:
+async def published_service(
+    directory: Path = Path(os.devnull), *, is_new: bool = False
+) -> AsyncIterator[PublishedService]:
     async with trio.open_nursery() as nursery:
-        web = PublishedService(free_port(), nursery, directory)
+        web = PublishedService(free_port(), nursery, directory, is_new)
         nursery.start_soon(web.ports.run)
         nursery.start_soon(web.network.run)
         nursery.start_soon(web.listeners.run, web.ports.on_listeners_changed)
@@ -164,3 +173,4 @@ async def silent(stream: trio.SocketStream) -> None:
 
 CONTAINER = TaskSpec(ContainerSpec(), runtime=Runtime.CONTAINER)
 COMPOSE = attrs.evolve(CONTAINER, container_spec=ContainerSpec(labels={COMPOSE_LABEL: "true"}))
+SERVER = attrs.evolve(COMPOSE, container_spec=attrs.evolve(COMPOSE.container_spec, args=("serve", "$PORT")))

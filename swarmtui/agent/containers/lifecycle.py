@@ -30,14 +30,18 @@ from swarmtui.agent.containers.streams import ContainerStreams
 from swarmtui.agent.containers.synced_files import copy_synced_files
 from swarmtui.agent.containers.volumes import ensure_volumes, kill_abandoned_writers
 from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
+from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, OnProgress, StepFailed, TaskAction, TaskFailed, TaskRejected
+from swarmtui.agent.task.mounted_sources import read_sources, write_mounted
 from swarmtui.agent.task.volume_claims import WritableVolume
+from swarmtui.datadir.layout import NodeLayout
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.engine.signal_numbers import signal_number
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, PortConfig
+from swarmtui.objects.states import MountType
 from swarmtui.util.out_of_memory import out_of_memory_text
 
 KILL_LIMIT_S = 5.0  # how long to wait for the exit after SIGKILL
@@ -169,7 +173,14 @@ class ContainerWorkload:
 
     async def _record_and_start(self) -> None:
         await self._streams.start_recording(self._plan.task.id, self._plan.output)
+        sources = read_sources(self._bind_sources())
         await retry_while_engine_down(self._engine, self._on_progress, self._create_and_start)
+        write_mounted(TaskDirectory(NodeLayout(self._env.directory).tasks, self._plan.task.id).path, sources)
+
+    def _bind_sources(self) -> list[str]:
+        """Return the paths of the bind mounts that the service declares."""
+        targets = {mount.target for mount in self._plan.task.spec.container_spec.mounts if mount.type is MountType.BIND}
+        return [mount["Source"] for mount in self._plan.config["HostConfig"]["Mounts"] if mount["Target"] in targets]
 
     def interrupt_steps(self, action: TaskAction) -> bool:
         return self._needs_steps() and self._pre_start.interrupt(action)

@@ -2,6 +2,7 @@
 
     status.json     the status that must survive a restart of the node: STARTING or a terminal state
     inherited.json  digests of the variables that a process got, which `up` compares with its own (`inheritance`)
+    mounted.json    the files that a container has mounted, which `up` compares with today's (`mounted_sources`)
     private/        the task's own directory, mode 0700 (SWARMTUI_TASK_DIR)
     secrets/        the task's secrets and configs, while it runs (SWARMTUI_SECRETS)
     cluster.json, task.pem    only for a task that runs as another user (`datadir.task_copies`)

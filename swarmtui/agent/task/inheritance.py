@@ -11,6 +11,7 @@ from pathlib import Path
 
 import attrs
 
+from swarmtui.agent.task.programs import lasting_path
 from swarmtui.datadir.markers.marker import json_marker
 from swarmtui.objects.session_variables import is_session_variable
 
@@ -29,7 +30,7 @@ class Inherited:
 
 @attrs.frozen
 class InheritanceRecord:
-    path: str
+    path: str  # see `lasting_path`
     digests: Mapping[str, str]  # of the values, by the variable's name
     names_in_file: Collection[str]
     replaced_names: Collection[str]  # swarmtui or the service sets these, so their inherited values do not matter
@@ -39,7 +40,7 @@ class InheritanceRecord:
     def of(cls, inherited: Inherited, task_id: str, replaced_names: Collection[str] = ()) -> InheritanceRecord:
         variables = inherited.variables
         return cls(
-            path=variables.get("PATH", os.defpath),
+            path=lasting_path(variables),
             digests={name: _digest(value, task_id) for name, value in variables.items()},
             names_in_file=sorted(inherited.names_in_file),
             replaced_names=sorted(replaced_names),

@@ -1,6 +1,7 @@
 """Finds the processes that would now get other variables, or another program, than when they started."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from pathlib import Path
 
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import TaskEnvironment, read_inherited
@@ -29,32 +30,39 @@ def find_outdated_processes(
     nodes = {node.id: node for node in manifest.nodes}
     by_id = {service.id: service for service in services if not service.is_job}
     reasons: dict[str, str] = {}
-    for task in tasks:
-        if task.service_id not in by_id or task.node_id not in nodes or task.service_name in reasons:
+    for task, old in read_running_processes(context, tasks):
+        if task.service_id not in by_id or task.service_name in reasons:
             continue
-        if task.spec.is_container or not (has_process(task) and is_runnable(task)):
-            continue
-        node = layout.node(nodes[task.node_id].name)
-        old = read_record(TaskDirectory(node.tasks, task.id).path)
-        if old is None:
-            continue
+        node = nodes[task.node_id]
+        environment = TaskEnvironment(manifest, node, layout.node(node.name).directory, shell)
         try:
-            inherited = read_inherited(task.spec, TaskEnvironment(manifest, nodes[task.node_id], node.directory, shell))
+            new = InheritanceRecord.of(read_inherited(task.spec, environment), task.id)
         except TaskRejected as error:
             raise CommandFailed(str(error)) from None
-        if reason := why_outdated(by_id[task.service_id], old, InheritanceRecord.of(inherited, task.id)):
+        if reason := why_outdated(by_id[task.service_id], environment.base, old, new):
             reasons[task.service_name] = reason
     return reasons
 
 
-def why_outdated(service: Service, old: InheritanceRecord, new: InheritanceRecord) -> str:
-    """Say how a process that starts now differs from one that runs, or return ""."""
+def read_running_processes(context: Context, tasks: Iterable[Task]) -> Iterator[tuple[Task, InheritanceRecord]]:
+    """Yield those of the tasks that run as processes on this machine, each with what it has inherited."""
+    layout = Layout(context.cluster.directory)
+    node_names = {node.id: node.name for node in context.cluster.manifest.nodes}
+    for task in tasks:
+        if task.spec.is_container or task.node_id not in node_names or not (has_process(task) and is_runnable(task)):
+            continue
+        if record := read_record(TaskDirectory(layout.node(node_names[task.node_id]).tasks, task.id).path):
+            yield task, record
+
+
+def why_outdated(service: Service, base: Path, old: InheritanceRecord, new: InheritanceRecord) -> str:
+    """Say how a process that starts now differs from one that runs, or return "". `base` is the project's directory."""
     if names := changed_names(old, new):
         shown = names.difference(old.private_names, new.private_names)
         return f"its variables have changed ({list_names(shown)})" if shown else "its variables have changed"
     if old.path == new.path:
         return ""
-    programs = find_changed_programs({service.name: service.spec}, old.path, new.path)
+    programs = find_changed_programs({service.name: service.spec}, base, old.path, new.path)
     return f"its command now resolves to {programs[service.name]}" if programs else ""
 
 

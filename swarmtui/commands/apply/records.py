@@ -37,10 +37,14 @@ def needs_write(decision: ServiceDecision) -> bool:
 def operation_for(decision: ServiceDecision) -> Create | Update:
     stored = decision.stored
     spec = with_file_digest(decision.file, decision.spec)
+    service = attrs.evolve(
+        stored or Service(id=new_id(), spec=spec),
+        file_spec=decision.file,
+        skipped_dependencies=decision.skipped,
+        follows_compose=decision.follows_compose,
+    )
     if stored is None:
-        service = Service(id=new_id(), spec=spec, file_spec=decision.file, skipped_dependencies=decision.skipped)
         return Create(_with_built_image(service, decision))
-    service = attrs.evolve(stored, file_spec=decision.file, skipped_dependencies=decision.skipped)
     if service.run_state is not RunState.STOPPED:
         service = attrs.evolve(service, stopped_by_name=False)
     return Update(_with_built_image(_changed(service, spec, decision.run_again), decision), version=stored.version)

@@ -45,6 +45,7 @@ class ServiceDecision(Struct, frozen=True, kw_only=True):
     run_again: RunAgain = RunAgain()
     overridden: tuple[str, ...] = ()  # the keys of the manual changes that end
     skipped: tuple[str, ...] = ()  # the dependencies that it does not wait for
+    follows_compose: bool = False
     is_held_back: bool = False  # it is rejected because a dependency's port is taken
 
     @property

@@ -15,6 +15,7 @@ import attrs
 from swarmtui.commands.apply.facts import read_snapshot
 from swarmtui.commands.apply.file_specs import file_digest
 from swarmtui.commands.apply.outdated_processes import find_outdated_processes
+from swarmtui.commands.apply.replaced_mounts import find_replaced_mounts
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.loading.cluster_files import Choice, read_project_files
@@ -29,8 +30,9 @@ from swarmtui.commands.selection.project import select_files_of
 from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.datadir.host_info import host_environment
-from swarmtui.datadir.markers.applied_files import AppliedService, Reading, read_readings, write_readings
-from swarmtui.datadir.markers.shell_variables import withheld_names
+from swarmtui.datadir.markers.given.file import change_given, read_given
+from swarmtui.datadir.markers.given.record import AppliedService, Given, Reading
+from swarmtui.datadir.markers.given.withheld import withheld_names
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
@@ -39,6 +41,8 @@ from swarmtui.parsing.user_files import has_read_pipe
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.project.file_text import is_yaml
+
+STAND_IN = "swarmtui-withheld-value"  # for the value of a withheld variable
 
 
 def record_applied(
@@ -49,16 +53,36 @@ def record_applied(
     if not isinstance(source, SelectedFiles):
         return
     file = source.file_as_read
-    services = {
-        spec.name: AppliedService(file_digest(file.services[spec.name]), file_digest(spec)) for spec in accepted
-    }
-    other_names = {*file.services, *file.inactive_services} - services.keys()
-    readings = [_with_only(reading, other_names) for reading in read_readings(project.directory)]
+    other_names = {*file.services, *file.inactive_services}.difference(spec.name for spec in accepted)
+    new_readings = []
     if not source.resolved.piped and not has_read_pipe():
-        reading = _describe_reading(source.resolved, project.base, options, services)
-        readings.append(attrs.evolve(reading, follows_directory=_follows_directory(context, reading, project.base)))
+        new_readings.append(_new_reading(context, source, project.base, options, accepted))
+
+    def with_reading(given: Given) -> Given:
+        readings = [*(_with_only(reading, other_names) for reading in given.readings), *new_readings]
+        return attrs.evolve(given, readings=tuple(reading for reading in readings if reading.services))
+
     with suppress(OSError):  # `up` reports a directory that is not writable
-        write_readings(project.directory, [reading for reading in readings if reading.services])
+        change_given(project.directory, with_reading)
+
+
+def _new_reading(
+    context: Context, source: SelectedFiles, base: Path, options: UpOptions, accepted: Sequence[ServiceSpec]
+) -> Reading:
+    """A later shell may lack the variables of secrets, so the files are compared with a stand-in for each of them."""
+    shell = context.place.environment
+    reading = _describe_reading(source.resolved, base, options)
+    reading = attrs.evolve(reading, follows_directory=_follows_directory(context, reading, base))
+    file = source.file_as_read
+    if secret_names := withheld_names(context.cluster.directory).intersection(shell):
+        with suppress(CommandFailed):  # the stand-in is invalid where the files use it, so they need the real value
+            with_stand_ins = attrs.evolve(reading, secret_variables=tuple(sorted(secret_names)))
+            file = _read_again(context, with_stand_ins, source.paths, shell)
+            reading = with_stand_ins
+    services = {}
+    for spec in accepted:
+        services[spec.name] = AppliedService(file_digest(file.services.get(spec.name, spec)), file_digest(spec))
+    return attrs.evolve(reading, services=services)
 
 
 def _follows_directory(context: Context, reading: Reading, base: Path) -> bool:
@@ -82,9 +106,7 @@ def _with_only(reading: Reading, names: Collection[str]) -> Reading:
     return attrs.evolve(reading, services={name: entry for name, entry in reading.services.items() if name in names})
 
 
-def _describe_reading(
-    project: ResolvedProject, base: Path, options: UpOptions, services: Mapping[str, AppliedService]
-) -> Reading:
+def _describe_reading(project: ResolvedProject, base: Path, options: UpOptions) -> Reading:
     def relative(paths: Sequence[Path]) -> tuple[str, ...]:
         return tuple(os.path.relpath(path, base) for path in paths)
 
@@ -97,7 +119,7 @@ def _describe_reading(
         project_name=project.name,
         named_services=options.names,
         no_deps=options.no_deps,
-        services=services,
+        services={},
     )
 
 
@@ -107,9 +129,11 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
     tables = await fetch(context, "service", "task")
     judged = {service.name: service for service in tables.services if _is_judged(service, names)}
     shell = _shell_with_secrets(context, directory)
-    readings = read_readings(directory)
+    readings = read_given(directory).readings
     applied_names = {name for reading in readings for name in reading.services}
     outdated = _outdated_processes(context, judged, tables, shell)
+    replaced_mounts = find_replaced_mounts(context, judged.values(), tables.tasks)
+    outdated |= {name: str(mount) for name, mount in replaced_mounts.items()}
     outdated = {name: f"{name} is outdated, because {reason}" for name, reason in outdated.items()}
     changes: dict[str, str] = {}
     commands = []
@@ -123,7 +147,7 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
             return f"the project's files are not applied: {error}"
         found = {name: outdated.pop(name) for name in reading.services if name in outdated}
         found |= _changed_services(reading, file, judged)
-        found |= await _changed_values(context, file, judged.keys() & reading.services.keys())
+        found |= await _changed_values(context, reading, file, judged.keys() & reading.services.keys())
         if not names:
             found |= {name: f"{name} is new in the files" for name in file.services if name not in applied_names}
         if found:
@@ -195,6 +219,7 @@ def _shell_with_secrets(context: Context, directory: Path) -> dict[str, str]:
 def _read_again(context: Context, reading: Reading, files: tuple[Path, ...], shell: Mapping[str, str]) -> ClusterFile:
     """Raises CommandFailed."""
     base = context.cluster.directory.parent
+    shell = {**shell, **dict.fromkeys(reading.secret_variables, STAND_IN)}
     variables = EnvFiles(reading.env_files, base, shell, _absolute(base, reading.outer_directories))
     project = ResolvedProject(
         files, variables, reading.profiles, name=reading.project_name, entered=Path(reading.entered)
@@ -223,15 +248,24 @@ def _is_reverted(service: Service, applied: AppliedService) -> bool:
     return is_automatic_rollback(service.update_status) and file_digest(service.file_spec) != applied.stored_digest
 
 
-async def _changed_values(context: Context, file: ClusterFile, names: Collection[str]) -> dict[str, str]:
+async def _changed_values(
+    context: Context, reading: Reading, file: ClusterFile, names: Collection[str]
+) -> dict[str, str]:
     """Name the secrets and configs whose value has changed in the files."""
     specs = (spec for spec in file.services.values() if spec.name in names)
     sources = [source for source in non_external_sources(specs, file.sources) if _is_in_files(context, source)]
+    sources = [source for source in sources if not _depends_on_stand_in(source, reading)]
     if not sources:
         return {}
     tables = await read_snapshot(context, file)
     changed = (f"{source.kind} {source.name}" for source in sources if plan_value(context, source, tables))
     return {subject: f"{subject} has changed" for subject in changed}
+
+
+def _depends_on_stand_in(source: ValueSource, reading: Reading) -> bool:
+    if not reading.secret_variables or source.file or source.content is None:
+        return False
+    return STAND_IN in source.content
 
 
 def _is_in_files(context: Context, source: ValueSource) -> bool:

@@ -18,6 +18,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext, copy_additional_context
+from swarmtui.commands.images.build_inputs import UNKNOWN, digest_inputs
 from swarmtui.commands.images.build_lock import building
 from swarmtui.commands.images.variants import lacks_variant
 from swarmtui.commands.machine.docker_command import (
@@ -28,7 +29,7 @@ from swarmtui.commands.machine.docker_command import (
 )
 from swarmtui.commands.machine.docker_logins import with_variable_logins
 from swarmtui.commands.machine.docker_steps import run_docker_step
-from swarmtui.datadir.built_images import other_builder, record_build
+from swarmtui.datadir.built_images import other_builder, record_build, recorded_inputs
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
@@ -38,6 +39,7 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.build_flags import BUILDX_EXTRAS, CONTEXT_FLAG, BuildFlag
+from swarmtui.util.threads import run_in_thread
 
 BUILDKIT_VARIABLE = "DOCKER_BUILDKIT"
 # Turn off provenance records: with the containerd image store, they give every build a different image ID.
@@ -55,11 +57,14 @@ async def with_built_images(
     always: Sequence[str] = (),
     no_build: bool = False,
     kept_locks: ExitStack | None = None,
+    *,
+    builds_edits: bool = False,
 ) -> ClusterFile:
     """Build the missing images, and return the file with each image's ID in its services' labels.
 
     `rebuild` rebuilds all images, and `always` names services to rebuild in any case. An image that was built by
     another checkout or for another platform counts as missing, except with `no_build` or without a Dockerfile here.
+    With `builds_edits`, so does one whose inputs have changed (`build_inputs`).
     `message_type` is the kind of output that announces each build, and `flags` are passed to `docker build`. For
     `kept_locks`, see `building`. Raises CommandFailed.
     """
@@ -79,14 +84,18 @@ async def with_built_images(
                 context.out.show(Note(f"{problem}, so {name} is built again"))
                 images[name] = ""
         _require_dockerfiles({name: build for name, build in builds.items() if not images[name]}, directory)
+        base_ids: dict[str, str] = {}  # the images so far, by their names and those of their services
         for name, build in builds.items():
             image = images[name]
-            if not image:
-                context.out.show(message_type(f"building {name}"))
-                image = await build_and_record(context, name, build, directory, flags)
-            for user, spec in file.services.items():  # several services may use the built image
-                if tagged_image(spec) == with_default_tag(build.image):
-                    services[user] = _with_built_image_label(spec, image)
+            tag = with_default_tag(build.image)
+            users = {user: spec for user, spec in file.services.items() if tagged_image(spec) == tag}
+            if not image or (builds_edits and _has_dockerfile(build, directory)):
+                inputs = await run_in_thread(digest_inputs, build, directory, list(users.values()), base_ids)
+                if not image or inputs == UNKNOWN or inputs != recorded_inputs(tag, image, directory):
+                    context.out.show(message_type(f"building {name}"))
+                    image = await build_and_record(context, name, build, directory, flags, inputs)
+            base_ids |= {name: image, tag: image}
+            services |= {user: _with_built_image_label(spec, image) for user, spec in users.items()}
     return attrs.evolve(file, services=services)
 
 
@@ -154,12 +163,12 @@ def _has_dockerfile(build: Build, directory: Path) -> bool:
 
 
 async def build_and_record(
-    context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()
+    context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = (), inputs: str = UNKNOWN
 ) -> str:
     """Build the image, record it as this directory's, and return its ID. The caller holds its lock (`building`)."""
     await build_image(context, name, build, directory, flags)
     image = await image_id(context.place.environment, build.image)
-    record_build(with_default_tag(build.image), image, directory)
+    record_build(with_default_tag(build.image), image, directory, inputs)
     return image
 
 

@@ -27,6 +27,8 @@ async def provide_images(
     options: UpOptions,
     message_type: type[Line | Note] = Line,
     kept_locks: ExitStack | None = None,
+    *,
+    builds_edits: bool = False,
 ) -> ClusterFile:
     """Pull and build the images, and return the file with the IDs of the built ones. Raises CommandFailed.
 
@@ -55,5 +57,14 @@ async def provide_images(
             name for name, spec in file.services.items() if spec.task_template.container_spec.pull_policy == "build"
         ]
     return await with_built_images(
-        context, file, directory, options.build, message_type, flags, always_built, options.no_build, kept_locks
+        context,
+        file,
+        directory,
+        options.build,
+        message_type,
+        flags,
+        always_built,
+        options.no_build,
+        kept_locks,
+        builds_edits=builds_edits,
     )

@@ -27,8 +27,8 @@ from swarmtui.commands.selection.surroundings import Surroundings, outer_dot_env
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME
 from swarmtui.datadir.markers.for_run import run_marker
-from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, write_kept_files
-from swarmtui.datadir.markers.last_files import LastFiles, read_last_files, write_last_files
+from swarmtui.datadir.markers.given.file import read_given, read_kept_files, set_given
+from swarmtui.datadir.markers.given.record import KeptFiles, LatestUp
 from swarmtui.project.file_text import is_yaml
 
 _NO_FILE = Path(os.devnull)
@@ -51,7 +51,7 @@ def refuse_other_files_for_run(context: Context, project: LoadedProject, options
         return
     if not context.machine.is_running(directory) or run_marker(directory).exists():
         return
-    last = read_last_files(directory)
+    last = read_given(directory).latest_up
     own = _describe_read_files(source, project.base)
     start = context.place.working_directory
     last_words = []
@@ -134,11 +134,12 @@ def _paths(names: Sequence[str], base: Path) -> list[Path]:
     return [Path(os.path.normpath(base / name)) for name in names]
 
 
-def _describe_read_files(source: SelectedFiles, base: Path) -> LastFiles:
+def _describe_read_files(source: SelectedFiles, base: Path) -> LatestUp:
     env_files = source.resolved.variables.paths(is_compose=is_yaml(source.paths[0].name))
     names = tuple(os.path.relpath(path, base) for path in source.paths)
     are_defaults = source.selection.files == source.selection.defaults
-    return LastFiles(names, tuple(os.path.relpath(path, base) for path in env_files), are_defaults)
+    env_file_names = tuple(os.path.relpath(path, base) for path in env_files)
+    return LatestUp(names, env_file_names, are_defaults, selected_services=tuple(source.file.services))
 
 
 def _env_files_to_name(context: Context, first_file: Path) -> list[Path]:
@@ -154,6 +155,9 @@ def _env_files_to_name(context: Context, first_file: Path) -> list[Path]:
 def remember_project_files(context: Context, options: UpOptions, project: LoadedProject, *, is_new: bool) -> None:
     """Save the project's file list for later commands, unless the old list still applies. The cluster must exist."""
     if not isinstance(project.source, SelectedFiles):
+        if not options.for_run:
+            with suppress(OSError):  # the files of an earlier `up` are gone, so its selection no longer counts
+                set_given(project.directory, latest_up=LatestUp())
         return
     selection = project.source.selection
     kept_files = read_kept_files(project.directory, context.machine.manifest(project.directory))
@@ -162,7 +166,7 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
     if not options.for_run:
         _note_dropped_files(context, project, names, kept_files)
         with suppress(OSError):  # `up` reports a directory that is not writable
-            write_last_files(project.directory, read_files)
+            set_given(project.directory, latest_up=read_files)
     is_from_run = is_new and options.for_run
     # If `run` creates the cluster under a stated name, later commands must state that name too (see `identity`).
     is_named_by_run = (
@@ -179,14 +183,14 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
     replaces_kept_files = not options.for_run and (kept_files.is_from_run or are_defaults or names == kept_files.names)
     if files != kept_files and (is_new or replaces_kept_files):
         with suppress(OSError):  # `up` reports a directory that is not writable
-            write_kept_files(project.directory, files)
+            set_given(project.directory, kept_files=files)
 
 
 def _note_dropped_files(
     context: Context, project: LoadedProject, names: tuple[str, ...], kept_files: KeptFiles
 ) -> None:
     """Name the files of the last `up` that this one does not read."""
-    last_names = read_last_files(project.directory).names or kept_files.names
+    last_names = read_given(project.directory).latest_up.names or kept_files.names
     dropped_paths = [project.base / name for name in last_names if name not in names]
     if dropped_paths and not kept_files.is_from_run:
         dropped = describe_files(dropped_paths, context.place.working_directory)

@@ -1,4 +1,4 @@
-"""Passes the shell of an `up` on to the cluster's processes (`markers.saved_shell`), unless `.env` overrides it."""
+"""Passes the shell of an `up` on to the cluster's processes (`markers.given.private`), unless `.env` overrides it."""
 
 from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
@@ -10,8 +10,8 @@ from swarmtui.commands.loading.inherited import inherited_variables, without_hid
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.datadir.host_info import host_environment
-from swarmtui.datadir.markers.saved_shell import forget_shell, read_saved_shell, save_shell
-from swarmtui.datadir.markers.shell_variables import withheld_names
+from swarmtui.datadir.markers.given.private import forget_values, read_saved_shell, save_shell
+from swarmtui.datadir.markers.given.withheld import withheld_names
 from swarmtui.objects.file_labels import reads_dot_env
 from swarmtui.objects.session_variables import is_session_variable
 from swarmtui.objects.specs import ServiceSpec
@@ -24,7 +24,7 @@ def save_first_shell(context: Context, project: LoadedProject) -> None:
     try:
         save_shell(project.directory, cluster_id, _without_secrets(project, context.place.environment))
     except OSError:
-        forget_shell(project.directory, cluster_id)
+        forget_values(project.directory, cluster_id)
 
 
 def replace_saved_shell(context: Context, project: LoadedProject) -> None:

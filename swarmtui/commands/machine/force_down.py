@@ -12,8 +12,7 @@ from swarmtui.datadir.files import PRIVATE_FILE
 from swarmtui.datadir.host_info import HostInfo, is_locked, running_host
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.markers.piped_env import forget_piped_env
-from swarmtui.datadir.markers.saved_shell import forget_shell
+from swarmtui.datadir.markers.given.private import forget_values
 from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.host import processes
 from swarmtui.host.leftovers import kill_leftovers, read_processes
@@ -60,8 +59,7 @@ async def clean_up_after_host(directory: Path, cluster_id: str) -> list[str]:
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         await kill_leftovers(read_processes(layout).values(), cluster_id, descriptions.append)
-        forget_piped_env(directory)
-        forget_shell(directory, cluster_id)
+        forget_values(directory, cluster_id)
         nodes = sorted(layout.nodes.iterdir()) if file_status.is_directory(layout.nodes) else []
         await remove_all_containers(nodes, cluster_id, descriptions.append)
     except BlockingIOError:

@@ -4,9 +4,10 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 
 from swarmtui.commands.query.listings import format_number_range
-from swarmtui.objects.addresses import LOOPBACK, is_likely_server, join_address, slot_ports
+from swarmtui.objects.addresses import LOOPBACK, join_address, slot_ports
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
 from swarmtui.objects.records import Service
+from swarmtui.objects.servers import is_procfile_server
 from swarmtui.objects.service_calls import calls_of, is_private
 from swarmtui.objects.specs import PortConfig
 from swarmtui.util.prose import join_names
@@ -47,7 +48,7 @@ def describe_addresses(services: Sequence[Service], table: PortTable) -> Iterato
 
 
 def _is_server(service: Service) -> bool:
-    return is_likely_server(service.name, service.spec.task_template)
+    return is_procfile_server(service.name, service.spec.task_template)
 
 
 def _public_ports(service: Service) -> list[PortConfig]:

@@ -14,7 +14,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.views import TableSnapshot, fetch
-from swarmtui.datadir.markers.shell_variables import record_withheld_names
+from swarmtui.datadir.markers.given.withheld import record_withheld_names
 from swarmtui.datadir.markers.value_files import ValueFile, read_value_files, record_value_files
 from swarmtui.objects.file_labels import FILE_LABEL, is_from, outside_file_of
 from swarmtui.objects.jobs import has_finished

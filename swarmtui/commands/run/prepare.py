@@ -15,6 +15,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.moved.option import choosing_ports, record_port_table, uses_free_ports
 from swarmtui.commands.ports.moved.remembered import with_remembered_ports
 from swarmtui.commands.resources.data_rules import record_data_rules
+from swarmtui.commands.resources.piped_env import forget_unused_piped_env
 from swarmtui.commands.run.dependencies import StderrOutput, running_dependencies
 from swarmtui.commands.run.plan import RunFacts, plan_run
 from swarmtui.commands.up.create import prepare_cluster
@@ -58,6 +59,7 @@ async def prepared_for_run(
                 run_options = attrs.evolve(options, names=(name,), for_run=True)
                 narrowed = attrs.evolve(survey.project, ports=prepared.ports)
                 await prepare_cluster(stderr_context, run_options, narrowed, state, plan.prepare)
+                stack.callback(forget_unused_piped_env, context, project.directory)
                 prepared = _with_own_cluster(prepared)
             elif prepared.cluster_exists and not prepared.is_copy:
                 record_port_table(context, prepared)

@@ -34,7 +34,7 @@ from swarmtui.commands.selection.scopes import Scope, command_scope
 from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.datadir.cluster_records import read_remainder
 from swarmtui.datadir.layout import DIRECTORY_NAME
-from swarmtui.datadir.markers.kept_files import read_kept_files
+from swarmtui.datadir.markers.given.file import read_kept_files
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.parsing.text_files import decode_text

@@ -13,7 +13,7 @@ from swarmtui.commands.selection.files import PIPED_NAME, FoundFiles, walk_upwar
 from swarmtui.commands.selection.links import entered_directory
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
-from swarmtui.datadir.markers.kept_files import read_kept_files
+from swarmtui.datadir.markers.given.file import read_kept_files
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.file_text import is_yaml
 from swarmtui.util import file_status

@@ -7,7 +7,6 @@ from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.query.targets import ServiceTarget, TaskTarget, current_tasks, resolve
 from swarmtui.commands.query.views import fetch_view
-from swarmtui.commands.waiting.fresh_checks import recheck_unhealthy
 from swarmtui.health.obstacles import unmet_services
 from swarmtui.objects.causes import why_unhealthy
 from swarmtui.objects.dependencies import make_lookup
@@ -21,7 +20,7 @@ async def recheck_before_start(context: Context, view: TargetView, words: Sequen
     if not any(map(fails_health_check, view.tasks)):
         return view
     tasks = {task.id: task for word in words for task in _tasks_needed_by(word, view, context.wall())}
-    if not await recheck_unhealthy(context, tasks.values()):
+    if not await context.cluster.recheck_unhealthy(tasks.values()):
         return view
     return await fetch_view(context, "node", "service", "task")
 

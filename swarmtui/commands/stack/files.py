@@ -23,7 +23,7 @@ from swarmtui.commands.selection.resolved import ResolvedProject, resolve_projec
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.datadir.layout import DIRECTORY_NAME
-from swarmtui.datadir.markers.kept_files import read_kept_files
+from swarmtui.datadir.markers.given.file import read_kept_files
 from swarmtui.datadir.markers.moved_ports import has_port_table, read_port_table
 from swarmtui.objects.file_labels import DEPLOYED_LABEL
 from swarmtui.objects.project_paths import rebase_paths

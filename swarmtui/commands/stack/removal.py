@@ -14,7 +14,7 @@ from swarmtui.commands.resources.cluster_networks import KEY_PREFIX, service_usi
 from swarmtui.commands.resources.secrets import collect_rejection, value_store
 from swarmtui.commands.services.removal import remove_services
 from swarmtui.commands.waiting.stop_start import wait_until_stopped
-from swarmtui.datadir.markers.shell_variables import release_withheld_names
+from swarmtui.datadir.markers.given.withheld import release_withheld_names
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import KINDS
 from swarmtui.objects.stacks import stack_of

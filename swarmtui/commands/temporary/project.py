@@ -1,4 +1,4 @@
-"""Starts a project on a temporary cluster, with the steps of `up -d`."""
+"""Starts a project on a temporary cluster, with the steps of `up --wait`."""
 
 import errno
 import time
@@ -12,7 +12,7 @@ import trio
 
 from swarmtui.agent.task.other_user import can_switch_user
 from swarmtui.client.errors import ClientError
-from swarmtui.client.health import last_output, wait_for_procfile_servers
+from swarmtui.client.health import last_output
 from swarmtui.client.start_protocol import Started, StartRequest, StartWarning
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed
@@ -42,7 +42,7 @@ from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.engine.virtual_machine import wait_for_release
 from swarmtui.health.quoted_tasks import has_failed
-from swarmtui.health.readiness import has_exited_before_healthy, why_server_exited
+from swarmtui.health.readiness import has_exited_before_healthy
 from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ServiceSpec
@@ -95,12 +95,12 @@ async def start_project(
     reservations: Reservations,
     warn: Callable[[StartWarning], None],
 ) -> Started:
-    """Start the project in `base`, and wait until it is healthy.
+    """Start the project in `base`, and wait until it works.
 
     `warn` is called before any task starts. Raises CommandFailed with the errors, notes and last task output.
     """
     options = UpOptions(
-        names=request.services, detach=True, build=request.build, quiet_build=True, wait_timeout=request.timeout_s
+        names=request.services, wait=True, build=request.build, quiet_build=True, wait_timeout=request.timeout_s
     )
     file = project.file
     directory = project.paths[0].parent
@@ -133,8 +133,7 @@ async def start_project(
             await start_host(context, loaded.directory, options.timeout_s)
         await up_detached(context, deployment, plan)
         async with context.machine.connect(loaded.directory) as cluster:
-            await wait_for_procfile_servers(cluster.tasks, cluster.host)
-            early_exits = await _check_exits(attrs.evolve(context, connected_cluster=cluster))
+            early_exits = await _describe_early_exits(attrs.evolve(context, connected_cluster=cluster))
     except (CommandFailed, ClientError) as error:
         raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None
     return Started(
@@ -160,17 +159,11 @@ async def _check_sharing(
     warn(StartWarning(text, next(iter(shared.port_numbers), 0), replaced))
 
 
-async def _check_exits(context: Context) -> list[str]:
-    """Raise CommandFailed if a server has exited, and return a warning for each service that may be such a server.
-
-    `up` accepts any exit with code 0. But a test that finds such a server gone would conclude that the fault which it
-    injected has ended the server.
-    """
+async def _describe_early_exits(context: Context) -> list[str]:
+    """Return a warning for each service that has exited with code 0, although its health check suggests a server."""
     tables = await fetch(context, "service", "task", "node", consistent=True)
     one_shots = names_to_complete(tables.services)
     verdicts = [verdict for verdict in tables.verdicts() if verdict.service.name not in one_shots]
-    if reasons := list(filter(None, map(why_server_exited, verdicts))):
-        raise CommandFailed("\n".join(reasons))
     warning = "exited with code 0 before its health check passed; if it is meant to exit, disable the check"
     return [f"{verdict.service.name} {warning}" for verdict in verdicts if has_exited_before_healthy(verdict)]
 

@@ -5,13 +5,13 @@ file_options           applies --scale and --timing to the file, and checks the 
 checkouts              decides which checkout of a project gets Docker Compose's volumes
 bring_up               gathers, decides, and carries the plan out: detached, in the foreground or behind the console
 create, apply          the steps before the host starts, and the call of `commands.apply` once there is a leader
-verdict                the end of `up --wait`
+verdict, status_wait   the end of `up --wait`, and `status --wait`; both wait through `client.verdict`
 result                 the problems and the last line that `up` prints
 last_lines             the last output of the services that have failed
 upgrade                restarts a cluster that runs an older version
 take_back, taken_names,
 demo_port              the longer of those steps
-foreground, hints      `up --foreground`, and advice about the user's shell
+foreground, hints      `up --foreground`, and an inactive virtual environment
 followed_host          tells `up --foreground` that its cluster has stopped
 differences            reports the settings and nodes in the file that `up` does not apply
 
@@ -39,6 +39,6 @@ The steps of an `up`:
    the cluster was already running, `up` writes the markers only now, so that a refusal changes nothing.
 9. `commands/apply/carry_out.py` writes the planned changes to the store. It releases the held services
    (`objects/run_state.py`), and their tasks start.
-10. `commands/waiting/cluster.py` waits until the project is healthy or part of it has failed, and `commands/progress/`
-    shows the progress.
+10. `commands/waiting/cluster.py` waits until the tasks have started or part of the project has failed, and
+    `commands/progress/` shows the progress. With --wait, `commands/up/verdict.py` follows.
 """

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
-from swarmtui.commands.framework.errors import SomeFailed
+from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.framework.refusal import CommandRefusal
@@ -23,6 +23,8 @@ from swarmtui.commands.loading.shell import note_overridden_variables, save_firs
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.moved.option import choosing_ports
 from swarmtui.commands.resources.files_in_project import describe_files_in_project
+from swarmtui.commands.selection.files import NO_PROJECT
+from swarmtui.commands.selection.project import explicit_selector
 from swarmtui.commands.up.create import Deployment, prepare_cluster, provide_project_images
 from swarmtui.commands.up.facts import DataSurvey, read_up_facts
 from swarmtui.commands.up.file_options import with_up_options
@@ -44,7 +46,11 @@ MAY_START = "the cluster may be starting; check it with: swarmtui status"
 
 async def bring_up(context: Context, options: UpOptions) -> OpenConsole | None:
     """Run `up`. In a terminal, return the console to open; the remaining steps then run in the background."""
-    deployment, plan = await prepare(context, options, load_with_chosen_files(context, options))
+    project = load_with_chosen_files(context, options)
+    if options.wait and project.is_packaged and not explicit_selector(context):
+        advice = "run it in the project's directory, or start the demo with: swarmtui up -d"
+        raise CommandFailed(f"{NO_PROJECT}, so --wait has nothing to judge", advice=advice)
+    deployment, plan = await prepare(context, options, project)
     if options.in_foreground:
         await _up_in_foreground(context, deployment, plan)
     elif context.place.can_show_console and not (options.detach or options.wait):

@@ -22,9 +22,10 @@ from swarmtui.commands.resources.secrets import withhold_secret_variables
 from swarmtui.commands.up.plan import DirectoryState, Prepare
 from swarmtui.datadir.cluster_records import prune_records, remember_cluster
 from swarmtui.datadir.markers.for_run import update_run_marker
+from swarmtui.datadir.markers.given.file import change_given
+from swarmtui.datadir.markers.given.record import Given
 from swarmtui.datadir.markers.kept_containers import keep_containers
 from swarmtui.datadir.markers.left_out import record_left_out, set_holds_pending
-from swarmtui.datadir.markers.no_deps import record_start
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.manifest import Manifest
@@ -72,12 +73,18 @@ async def provide_project_images(
     assert project.file is not None
     kept_locks = locks if project.selection is not None else None  # tests start in parallel
     directory = project.env_file.parent
-    return project.with_file(await provide_images(context, project.file, directory, options, kept_locks=kept_locks))
+    # `swarmtui.start` has only its own `build` argument, and nothing like --no-build.
+    builds_edits = options.wait and not options.no_build and project.selection is not None
+    file = await provide_images(
+        context, project.file, directory, options, kept_locks=kept_locks, builds_edits=builds_edits
+    )
+    return project.with_file(file)
 
 
 def _record_project(context: Context, options: UpOptions, project: LoadedProject, state: DirectoryState) -> None:
     """Write the marker files in `.swarmtui/`, and the record by which the volumes are found if that is deleted."""
     directory = project.directory
+    manifest = context.machine.manifest(directory)
     is_running = state is DirectoryState.RUNNING
     record_port_table(context, project)
     remember_project_files(context, options, project, is_new=not state.has_cluster)
@@ -85,8 +92,8 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     update_run_marker(directory, for_run=options.for_run, is_new=not is_running)
     if project.file is not None:
         record_data_rules(directory, project.file)
-        record_start(directory, project.services, no_deps=options.no_deps)
-        record_piped_env(directory, project.env_file, project.services.values())
+        _record_skipped_dependencies(project, no_deps=options.no_deps)
+        record_piped_env(directory, manifest.id, project.env_file, project.services.values())
         if project.first_path is not None:
             # Processes inherit the host's environment, except for the variables that hold secrets. These are recorded
             # before the host starts, because the services that the cluster already has may start at once.
@@ -101,7 +108,18 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     if project.has_containers:
         with suppress(NoEngine):
             engines.append(find_engine(context.place.environment))
-    remember_cluster(directory, context.machine.manifest(directory), engines)
+    remember_cluster(directory, manifest, engines)
+
+
+def _record_skipped_dependencies(project: LoadedProject, *, no_deps: bool) -> None:
+    def with_services(given: Given) -> Given:
+        names = set(given.without_dependencies).difference(project.services)
+        if no_deps:
+            names.update(project.services)
+        return attrs.evolve(given, without_dependencies=tuple(sorted(names)))
+
+    with suppress(OSError):  # `up` reports a directory that is not writable
+        change_given(project.directory, with_services)
 
 
 def _record_services_for_next_start(

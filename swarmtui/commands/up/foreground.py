@@ -3,6 +3,7 @@
 import signal
 from collections.abc import AsyncIterator, Awaitable, Callable
 from functools import partial
+from pathlib import Path
 
 import attrs
 import trio
@@ -17,6 +18,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.targets import TargetKind
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.followed_host import FollowedHost, HostState
+from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.task_exits import ExitWatcher
 from swarmtui.datadir.layout import Layout
 from swarmtui.util.errors import ExpectedError
@@ -25,6 +27,8 @@ lazy from swarmtui.commands.watch.actions import watch_project
 
 LOG_RETRY_S = 1.0  # delay before reopening the log stream
 LAST_OUTPUT_S = 1.0  # for the last lines of a task to arrive after its exit
+REPEATED_SIGNAL_S = 0.2  # a signal this soon after the first is the same Ctrl-C
+REQUEST_WAIT_MAX_S = 10.0  # for how long further signals are ignored if the host does not take the shutdown request
 
 Step = Callable[[Context], Awaitable[object]]
 BringUp = Callable[[Context, Callable[[], None]], Awaitable[object]]
@@ -141,6 +145,17 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
             keeps_running = not options.awaits_exit  # as in Compose, the end of an attached service stops no other
             stopping.set()
 
+    async def end_run(nursery: trio.Nursery) -> None:
+        nonlocal keeps_running
+        if host is not None and host.state() is not HostState.RUNNING:
+            keeps_running = False
+            await _wait_for_shutdown(deployment, host)
+        elif keeps_running:
+            await trio.sleep(LAST_OUTPUT_S)
+        else:
+            await stop_project(context, fail_safe.out, deployment)
+        nursery.cancel_scope.cancel()
+
     outlives_terminal = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN  # as under nohup
     with trio.open_signal_receiver(signal.SIGHUP) as hangups:  # kept open during shutdown: SIGHUP may arrive twice
         async with trio.open_nursery() as nursery:
@@ -151,20 +166,26 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
                     if not outlives_terminal:
                         signals.start_soon(watch_signals, hangups)
                     await stopping.wait()
+                    nursery.start_soon(end_run, nursery)
+                    await _wait_until_safe_to_interrupt(context, directory)
                     signals.cancel_scope.cancel()
-            if host is not None and host.state() is not HostState.RUNNING:
-                keeps_running = False
-                await _wait_for_shutdown(deployment, host)
-            elif keeps_running:
-                await trio.sleep(LAST_OUTPUT_S)
-            else:
-                await stop_project(context, fail_safe.out, deployment)
-            nursery.cancel_scope.cancel()
         # The result comes only now, because the cancelled nursery prints the lines that it has held back.
         failures = [failure] if exit_code else []
         _show_result(fail_safe.out, deployment.manifest.name, failures, keeps_running=keeps_running)
     if exit_code:
         raise SomeFailed(exit_code)
+
+
+async def _wait_until_safe_to_interrupt(context: Context, directory: Path) -> None:
+    """Wait until the host has the shutdown request, so that another signal cannot leave the cluster running.
+
+    One Ctrl-C may arrive twice: from the terminal, and a moment later from a parent that passes it on, as npm does.
+    """
+    await trio.sleep(REPEATED_SIGNAL_S)
+    with trio.move_on_after(REQUEST_WAIT_MAX_S):
+        async for _ in Poller():
+            if FollowedHost(context.machine, directory).state() is HostState.STOPPING:
+                return
 
 
 def _show_result(out: Output, name: str, failures: list[str], *, keeps_running: bool) -> None:

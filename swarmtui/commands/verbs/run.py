@@ -184,7 +184,8 @@ async def _run_one_off(
         request = RunOverrides(command, overrides, wants_terminal(arguments), publishes)
         return await run_container(context, service, request, one_off_project, fails_on_signal=fails_on_signal)
     watched_ports = {} if arguments.get_flag("no_deps") else ports_to_watch(project, deployed)
-    refresh_piped_env(project.directory, service)
+    if manifest is not None:
+        refresh_piped_env(project.directory, manifest.id, service)
     entrypoint_override = arguments.get(ENTRYPOINT)
     entrypoint = _entrypoint_of_process(service, project) if entrypoint_override is None else ()
     command = (*(entrypoint_override or ()), *command)

@@ -139,7 +139,7 @@ COMMANDS: tuple[Command, ...] = (
             FILES,
             PROFILE,
             flag("--prune", "Remove services that are no longer in the file"),
-            replace(flag("-d --detach", "Return immediately; --detach=false waits for the services"), default=True),
+            flag("-d --detach", "Return immediately instead of waiting for the services"),
             flag("-q --quiet", "Suppress progress output"),
             flag("--dry-run", "With --docker: show what would change, and change nothing"),
             flag("--ordered", "Ignored; a deploy follows depends_on by default"),
@@ -162,7 +162,7 @@ COMMANDS: tuple[Command, ...] = (
         undo="stack rm STACK",
         interrupted=CONTINUES_IN_BACKGROUND,
         in_console=False,  # a deploy reads secrets and may build images
-        examples=("stack deploy -c compose.yaml shop", "stack deploy -c compose.yaml --prune --detach=false shop"),
+        examples=("stack deploy -c compose.yaml shop", "stack deploy -c compose.yaml --prune --detach shop"),
     ),
     Command(
         name=("stack", "config"),

@@ -77,7 +77,7 @@ COMMANDS: tuple[Command, ...] = (
                 completes=Completes.FILE,
             ),
             flag("--build", "Rebuild images and restart the services whose image changed"),
-            flag("--no-build", "Do not build missing images"),
+            flag("--no-build", "Do not build missing images, nor edited ones for --wait"),
             *IMAGE_OPTIONS,
             flag("--force-recreate", "Replace tasks and containers even if nothing changed"),
             flag("-V --renew-anon-volumes", "Replace containers, and give them new anonymous volumes"),
@@ -92,7 +92,7 @@ COMMANDS: tuple[Command, ...] = (
             flag("-d --detach", "Return once the tasks are ready instead of opening the console"),
             flag(
                 "--wait",
-                "Like --detach, but exit with 0 only if the services work, as status --wait does",
+                "Like --detach, but build what an edit needs, and exit with 0 only if the services work",
             ),
             flag("-w --watch", "Restart services when their files change, until the console closes; see watch"),
             flag(

@@ -4,6 +4,5 @@
 `stop_start` stops and starts them. All of them use `polling.Poller`. `ports` and `ending` are the last part of a wait,
 which does not count towards a lesson's `step_limit`. `blocked_starts` ends a wait if the port of a dependency is taken,
 and `steps` if another command ends a `pre_start` step.
-`working_result` runs `status --wait`, which waits through `working` and asks for `fresh_checks`.
 `empty_nodes` is the wait of `drain --detach=false`.
 """

@@ -21,7 +21,7 @@ from swarmtui.health.headline import headline
 from swarmtui.health.notes import HealthNote, find_notes
 from swarmtui.health.ports.troubles import silent_port_trouble
 from swarmtui.health.problems import Problem, ProblemKind
-from swarmtui.health.verdict import starting_webs
+from swarmtui.health.verdict import starting_servers
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, SilentPort
 
@@ -41,7 +41,7 @@ async def end_wait(
 ) -> None:
     """Wait for the services' ports, and name their problems. The deploy of a `stack` also names the cluster's.
 
-    A restart also waits for a Procfile's `web` that has listened before.
+    A restart also waits for a Procfile's server that has listened before.
     """
     if not services and not stack:
         return
@@ -100,8 +100,8 @@ class _Ending:
             if not ports.reasons:
                 break
             self._show_awaited_port(ports)
-        webs = starting_webs(poll.verdicts, host) if host and is_restart else []
-        if known_servers := [web for web in webs if web.has_listened]:
+        servers = starting_servers(poll.verdicts, host) if host and is_restart else []
+        if known_servers := [server for server in servers if server.has_listened]:
             await wait_until_started(self._context, known_servers)
             poll, host = await self._poll()
         notes = [note for note in find_notes(host, poll.time) if note.subject in self._names]

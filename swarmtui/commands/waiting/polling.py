@@ -5,7 +5,7 @@ A wait fails after a period without progress, not after a fixed time, because a 
 
 import math
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 
 import trio
 
@@ -69,10 +69,17 @@ class Poller:
     """An endless `async for` loop that pauses between iterations and tracks when tasks last made progress.
 
     The first iteration runs at once. The pause grows from `first_pause_s` to POLL_S. `allows_slow_starts` makes a slow
-    start count as progress (see `observe`).
+    start count as progress (see `observe`), for as long as `slow_time_s` allows the task in its state.
     """
 
-    def __init__(self, first_pause_s: float = POLL_S, *, allows_slow_starts: bool = True) -> None:
+    def __init__(
+        self,
+        first_pause_s: float = POLL_S,
+        *,
+        allows_slow_starts: bool = True,
+        slow_time_s: Callable[[Task], float] | None = None,
+    ) -> None:
+        self._slow_time_s = slow_time_s or max_time_in_state_s
         self._allows_slow_starts = allows_slow_starts
         self.progress_at = trio.current_time()  # when progress was last observed
         self._pause_s = first_pause_s
@@ -109,7 +116,7 @@ class Poller:
         # A step has no time limit, and the time for its service's health checks begins only after it.
         in_steps = {task.service_id for task in tasks if runs_step(task.status) and is_runnable(task)}
         timed_tasks = (task for task in tasks if task.service_id not in in_steps)
-        allowed_s = {(task.id, task.status.state): _max_time_in_state_s(task) for task in timed_tasks}
+        allowed_s = {(task.id, task.status.state): self._slow_time_s(task) for task in timed_tasks}
         self._slow_until = {key: self._slow_until.get(key, now + span_s) for key, span_s in allowed_s.items() if span_s}
         is_slow = is_one_shot_running or bool(in_steps) or any(now < until for until in self._slow_until.values())
         if snapshot != self._last_snapshot or (is_slow and self._allows_slow_starts):
@@ -132,7 +139,7 @@ def _pull_progress(task: Task) -> str:
     return task.status.message if task.status.state is TaskState.PREPARING else ""
 
 
-def _max_time_in_state_s(task: Task) -> float:
+def max_time_in_state_s(task: Task) -> float:
     """Return how long the task may need to pass its health check or its monitor period, or 0 if it awaits neither."""
     if task.status.state is TaskState.STARTING:
         return _max_start_time_s(task)

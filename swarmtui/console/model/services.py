@@ -86,6 +86,7 @@ class ServiceRow:
     address: str = ""  # the address of the first published port, or else of a Procfile's `PORT`
     is_job: bool = False
     is_held: bool = False  # it stays stopped until `up` has applied the project's file
+    is_left_out: bool = False  # an `up` has stopped it, or has not selected it
     trouble: Trouble | None = None  # the most serious problem
     stack: str = ""
     is_port_assigned: bool = False  # whether `ports` are only a Procfile's `PORT`, which the program may not use
@@ -108,7 +109,9 @@ class ServiceRow:
 
     @property
     def replicas(self) -> Replicas:
-        return Replicas(self.name, self.running, self.wanted, self.completed, self.is_job, self.is_held)
+        return Replicas(
+            self.name, self.running, self.wanted, self.completed, self.is_job, self.is_held, self.is_left_out
+        )
 
     @property
     def is_failing(self) -> bool:
@@ -383,6 +386,7 @@ def service_row(
         completed=replicas.completed,
         is_job=replicas.is_job,
         is_held=service.run_state is RunState.HELD,
+        is_left_out=service.left_out,
         # Count only the newest task of each slot.
         restarts=sum({task.name: task.restarts for task in reversed(tasks)}.values()),
         created_at=service.created_at,

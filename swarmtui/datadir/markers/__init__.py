@@ -6,22 +6,17 @@ The last column says when a file is deleted or replaced before that.
 
 module           file                  written by             read by                 deleted or replaced
 ---------------  --------------------  ---------------------  ----------------------  -----------------------------
-kept_files       project-files.json    up                     commands without -f     never
-last_files       last-files.json       up                     up, run                 at the next up
-applied_files    applied-files.json    up, run                status --wait           at the next up
-watch_states     watching/PID.json     watch                  status --wait           when that watch ends
+given            given.json            up, run, stack deploy  commands, host, agents  at each of these
+failed_tasks     failed-tasks.json     up and status --wait   up                      at the next verdict
+watch_states     watching/PID.json     watch                  the verdict             when that watch ends
 left_out         left-out, in-project  up                     the starting host, up   at the next up
                  hold-services         up                     the host, agents        once services are held
 for_run          for-run               run                    run                     at the next up
 exited           exited                a foreground up        host, agents, ps, logs  at down, or the next start
 kept_containers  keep-containers       up, run                host, agents            at down
 filled_volumes   filled-volumes/KEY    agents                 agents, up              at its next container
-saved_shell      shell-directory.json  up                     agents, status --wait   at the next up
-shell_variables  withheld/NAME         up, stack deploy       agents, run, up         once no file has the secret
 moved_ports      moved-ports.json      up, run                host, agents, commands  never
-no_deps          no-deps               up --no-deps           every cluster's host    at an up without that flag
 own_ports        own-ports.json        up, run                every cluster's host    at the next up
-piped_env        piped-env.json        up, run, a restart     agents, run             when the cluster stops
 value_files      value-files/SERVICE   up, deploy, a restart  a restart, deploy       never
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops
 step_runs        pre-start/SERVICE/    agents                 agents                  when the cluster stops

@@ -4,10 +4,11 @@ from collections.abc import Iterable, Iterator
 
 from swarmtui.health.port_advice import other_port_choices, variable_step
 from swarmtui.health.troubles import Trouble, TroubleKind
-from swarmtui.objects.addresses import SERVER_NAME, expected_slot_port, is_likely_server, join_address, slot_port
+from swarmtui.objects.addresses import join_address, slot_port
 from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.servers import has_port_in_command, is_procfile_server
 from swarmtui.wire.host_calls import HostReport, PublishedPort, SilentPort
 
 LISTEN_TIMEOUT_S = 10.0  # for a new task to start listening
@@ -138,17 +139,17 @@ def has_assigned_port(task: Task) -> bool:
 
 
 def must_listen(task: Task) -> bool:
-    """Whether it is a trouble if the task opens none of its ports. A debugger's port, for example, is optional."""
+    """Whether the file shows that the task needs one of its ports. Any other port may be a debugger's."""
     if has_assigned_port(task):
         return True
     procfile_port = slot_port(task.spec, task.slot)
     may_ignore_port = bool(procfile_port) and not is_published(task, procfile_port)
-    return is_likely_server(task.service_name, task.spec) and not may_ignore_port
+    return has_port_in_command(task.spec) and not may_ignore_port
 
 
 def must_listen_somewhere(task: Task) -> bool:
-    """Whether the task is a Procfile's `web`, which may ignore its `PORT`, but must then listen elsewhere."""
-    return task.service_name == SERVER_NAME and bool(slot_port(task.spec, task.slot))
+    """Whether the task is a Procfile's server, which may ignore its `PORT`, but must then listen elsewhere."""
+    return is_procfile_server(task.service_name, task.spec)
 
 
 def can_use_nat(task: Task) -> bool:
@@ -160,4 +161,5 @@ def can_use_nat(task: Task) -> bool:
 
 def needs_taken_port(task: Task, port: int, *, listens_elsewhere: bool) -> bool:
     """Whether it is a trouble that another program holds this port. A program may ignore a Procfile's `PORT`."""
-    return is_published(task, port) or (port == expected_slot_port(task) and not listens_elsewhere)
+    is_servers_port = must_listen_somewhere(task) and port == slot_port(task.spec, task.slot)
+    return is_published(task, port) or (is_servers_port and not listens_elsewhere)

@@ -1,15 +1,16 @@
 """Decides whether a task answers on its ports, as of the last poll of them (`history`).
 
-   a server has opened no port after LISTEN_TIMEOUT_S                 not answering
+   a needed port has not opened after LISTEN_TIMEOUT_S                not answering
    the main port has been closed for RELOAD_S                         not answering
    the main port listens only where its callers cannot reach it       the same as if it were closed
    a caller of the main port has waited for ACCEPT_TIMEOUT_S          not answering
    any closed port has turned a caller away within TURNED_AWAY_S      not answering
    a main port that opened early is closed, and has turned one away   not answering
 
-Only the last three rules apply to a container that is no server. Unknown facts raise no alarm, and a passing health
-check overrules nothing. A port that has lost its listener is open while it has a connection, as a debugger's has during
-a session. But a server's main port in that state does not answer once it turns a caller away.
+`must_listen` says whether the file shows that a port is needed. Without that, only the last three rules apply to a
+container. Unknown facts raise no alarm, and a passing health check overrules nothing. A port that has lost its listener
+is open while it has a connection, as a debugger's has during a session. But a needed port in that state does not answer
+once it turns a caller away. A wait for a working project asks for more than the absence of an alarm (`closed`).
 
 A restart does not clear an alarm. If an early main port did not answer, the next task with the same settings does not
 answer either, until it opens that port (`memory`). A port is early if it opened within LISTEN_TIMEOUT_S.
@@ -28,6 +29,7 @@ from swarmtui.health.ports.history import PortHistory, TaskHistory
 from swarmtui.health.ports.troubles import (
     ACCEPT_TIMEOUT_S,
     RELOAD_S,
+    can_use_nat,
     closed_port,
     is_published,
     must_listen,
@@ -71,7 +73,7 @@ def summarize_ports(history: TaskHistory, verdict: PortVerdict, *, has_listened:
     ports = (*history.declared, *history.own_ports)
     listeners = tuple(Listener(port.facts.address, port.number) for port in ports if port.facts.address)
     is_in_use = any(port.is_open or port.facts.holder for port in history.declared)
-    is_expected = _is_server(history) or (has_listened and not history.has_open_port)
+    is_expected = _is_expected_to_listen(history) or (has_listened and not history.has_open_port)
     taken = tuple(_describe(history, port) for port in history.declared if port.facts.holder)
     # A reloader's Unix socket does not show that its program can do without a taken port.
     has_started = history.has_open_port or history.has_other_listener or (history.may_listen_unseen and not taken)
@@ -85,7 +87,17 @@ def summarize_ports(history: TaskHistory, verdict: PortVerdict, *, has_listened:
         is_starting=history.is_new and not has_started,
         has_listened=has_listened,
         is_failing=bool(verdict.silent or verdict.turning_away),
+        missing=_find_missing_port(history),
     )
+
+
+def _find_missing_port(history: TaskHistory) -> SilentPort | None:
+    """Return the port that the task lacks if it is a server: its main port, or else the first that it should open."""
+    if main_ports := history.main_ports:
+        return None if any(port.is_open for port in main_ports) else _describe(history, main_ports[0])
+    serves_elsewhere = must_listen_somewhere(history.task) and history.may_listen_unseen
+    may_forward_by_nat = can_use_nat(history.task) and history.has_other_listener
+    return None if serves_elsewhere or may_forward_by_nat else _describe_unopened(history)
 
 
 def _check_holders(history: TaskHistory) -> PortVerdict:
@@ -108,12 +120,12 @@ def _check_listeners(history: TaskHistory) -> PortVerdict:
         if _may_be_reloading(history, last_closed.closed_at):
             return _UNDECIDED
         return PortVerdict(_describe(history, last_closed))
-    if not _is_server(history) or (history.is_new and history.inherited_alarm is None):
+    if not _is_expected_to_listen(history) or (history.is_new and history.inherited_alarm is None):
         return NO_ALARM
     return PortVerdict(_describe_unopened(history), is_undecided=history.is_new)
 
 
-def _is_server(history: TaskHistory) -> bool:
+def _is_expected_to_listen(history: TaskHistory) -> bool:
     task = history.task
     if must_listen(task) or history.inherited_port or history.inherited_own_port:
         return True

@@ -5,7 +5,7 @@ test would change the development data. Callers are looked up only while such a 
 identified as one of its tasks is refused. If that cannot be told, the caller is served and the test is warned.
 
 Another checkout can make the same mistake. Its tasks and its `run` are refused at the ports that its file gives to its
-own services (`datadir.port_watchers`), unless it has asked for another server (`markers.own_ports`, `markers.no_deps`).
+own services (`datadir.port_watchers`), unless it has asked for another server (`markers.own_ports`, `markers.given`).
 """
 
 import enum
@@ -21,7 +21,7 @@ import trio
 from msgspec import Struct
 
 from swarmtui.datadir.host_info import is_same_directory, running_host
-from swarmtui.datadir.markers.no_deps import started_without_dependencies
+from swarmtui.datadir.markers.given.file import read_given
 from swarmtui.datadir.markers.own_ports import OwnPort, read_own_ports
 from swarmtui.datadir.old_port_uses import record_use
 from swarmtui.datadir.port_watchers import (
@@ -254,7 +254,7 @@ async def _find_unwanted_caller(origin: Origin, watcher: str, directory: Path, p
     if caller is None:
         return None
     own_ports = read_own_ports(directory)
-    return None if is_meant(own_ports.find(port), service, started_without_dependencies(directory)) else caller
+    return None if is_meant(own_ports.find(port), service, read_given(directory).without_dependencies) else caller
 
 
 async def _has_ended_without_data(client: trio.SocketStream) -> bool:

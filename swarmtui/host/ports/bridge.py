@@ -164,6 +164,8 @@ class BridgePorts:
                 called_ports = with_old_numbers(process_ports(view, stack), self._moved_ports())
                 ports.update((bridge, *numbers) for bridge in stack_bridges for numbers in called_ports.items())
         listening = listening_ports() if ports else {}
+        for port in self._ports.refusing_ports():
+            listening.pop(port, None)
         wanted_listeners = {
             _Forwarding(bridge, called, port, listening[port]) for bridge, called, port in ports if listening.get(port)
         }

@@ -83,6 +83,10 @@ class PortForwarder:
         targets = select_targets(self._usable_tasks(published), published.config)
         return [target for target in targets if not (published.killed_task and target.is_starting)]
 
+    def all_targets(self, published: PortState) -> list[PortTarget]:
+        """Return the tasks that a connection may reach, if only after it has waited for a healthy one."""
+        return [*self.usable_targets(published), *self._unhealthy_targets(published)]
+
     def _unhealthy_targets(self, published: PortState) -> list[PortTarget]:
         return select_unhealthy_targets(self._usable_tasks(published), published.config)
 

@@ -23,7 +23,8 @@ class PortState(Struct):
     service: Service
     config: PortConfig
     scope: trio.CancelScope
-    is_listening: bool = False
+    is_listening: bool = False  # whether the host holds the port
+    is_refusing: bool = False  # whether it still refuses callers, because the service has never listened
     bind_failure: BindFailure | None = None  # the latest, for as long as the host keeps trying
     wait_reason: str = ""  # why new connections have to wait
     why_turning_away: str = ""  # as last told in an event

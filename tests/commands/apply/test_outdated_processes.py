@@ -1,5 +1,7 @@
 """Which differences between two sets of inherited variables restart a process."""
 
+from pathlib import Path
+
 import pytest
 
 from swarmtui.agent.task.inheritance import InheritanceRecord, Inherited
@@ -11,7 +13,7 @@ from swarmtui.objects.specs import ServiceSpec
 def reason(old, new, in_file=()):
     before = InheritanceRecord.of(Inherited(old), "task", replaced_names=["OWN"])
     after = InheritanceRecord.of(Inherited(new, in_file), "task")
-    return why_outdated(Service(id="w", spec=ServiceSpec("web")), before, after)
+    return why_outdated(Service(id="w", spec=ServiceSpec("web")), Path(), before, after)
 
 
 @pytest.mark.parametrize(

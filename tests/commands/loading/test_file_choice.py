@@ -10,6 +10,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput, Document, Line
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
+from swarmtui.datadir.markers.given.file import read_given
 
 PRODUCTION = "using compose.yaml with prod.yaml"
 DEFAULT = "using compose.yaml with compose.override.yaml"
@@ -118,7 +119,7 @@ async def test_the_first_up_replaces_the_files_of_a_run(machine, up_again, tmp_p
     context = Context(out=CollectedOutput(), place=Place(None, tmp_path, {}), machine=machine)
     await bring_up(context, UpOptions(file=("test.yaml",), names=("mock",), detach=True, for_run=True))
     assert await up_again(options) == kept
-    assert "test.yaml" not in (tmp_path / ".swarmtui/project-files.json").read_text()
+    assert "test.yaml" not in read_given(tmp_path / ".swarmtui").kept_files.names
 
 
 async def test_a_cluster_keeps_the_latest_file_from_standard_input(run_command, up_again):

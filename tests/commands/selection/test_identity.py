@@ -20,7 +20,8 @@ from swarmtui.datadir.cluster_records import (
     write_remainder,
 )
 from swarmtui.datadir.manifest_file import encode_manifest, read_manifest
-from swarmtui.datadir.markers.kept_files import KeptFiles, write_kept_files
+from swarmtui.datadir.markers.given.file import set_given
+from swarmtui.datadir.markers.given.record import KeptFiles
 from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.stated_name import NameSource, StatedName
@@ -220,7 +221,7 @@ def test_a_missing_env_file_does_not_keep_a_cluster_from_stopping(shell, shop):
 @pytest.mark.parametrize("line", ["up -d", "run db", "down -v"])
 def test_the_volumes_that_a_named_run_left_do_not_pass_its_name_on(shell, tmp_path, line):
     directory = make_cluster(project(tmp_path / "ci", "db"), "compose.yaml", is_noted=False)
-    write_kept_files(directory, KeptFiles(("compose.yaml",), is_from_run=True, is_named_by_run=True))
+    set_given(directory, kept_files=KeptFiles(("compose.yaml",), is_from_run=True, is_named_by_run=True))
     record = describe_cluster(directory, ThisMachine().manifest(directory))
     shutil.rmtree(directory)
     write(directory / "volumes/data/file", "")

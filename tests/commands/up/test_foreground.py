@@ -215,6 +215,26 @@ async def test_a_signal_makes_exit_code_from_fail(run_command, project, autojump
     assert not project.cluster.running
 
 
+async def test_a_ctrl_c_that_arrives_twice_still_stops_the_cluster(run_command, project, monkeypatch, autojump_clock):
+    """npm passes on the signal that the terminal has already sent."""
+
+    async def ensure_host_slowly(*arguments) -> None:
+        signal.raise_signal(signal.SIGINT)
+        await trio.sleep(1)
+        signal.raise_signal(signal.SIGINT)
+        await trio.sleep(1)
+
+    async def interrupt() -> None:
+        await trio.sleep(5)
+        monkeypatch.setattr(project, "ensure_host", ensure_host_slowly)  # the step before the shutdown request
+        signal.raise_signal(signal.SIGINT)
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(interrupt)
+        assert await run_for_exit_code(run_command, "up --exit-code-from tests") == 130
+    assert not project.cluster.running
+
+
 async def test_output_is_shown_before_the_project_is_healthy(
     run_command, project, tmp_path, monkeypatch, autojump_clock
 ):

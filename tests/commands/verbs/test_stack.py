@@ -23,7 +23,7 @@ def deploy(run_command, cluster, tmp_path):
 
     async def give(text: str, words: str = "shop"):
         (tmp_path / "app" / "stack.yaml").write_text(text)
-        return (await run_command(f"stack deploy -c app/stack.yaml {words}")).items
+        return (await run_command(f"stack deploy -c app/stack.yaml -d {words}")).items
 
     return give
 

@@ -20,7 +20,7 @@ FACTS_BY_SUFFIX = {
     "C": PortFacts(connections=1),
     "W": PortFacts("0.0.0.0", is_reachable=True, waiting_callers=frozenset([("127.0.0.1", 50000)])),
 }
-VERDICTS = ("alarm", "healthy", "note", "quiet")
+VERDICTS = ("alarm", "healthy", "note", "quiet", "lacks")
 
 
 def make_task(description, runtime=Runtime.CONTAINER, **settings):
@@ -94,6 +94,10 @@ class Timeline:
 
     def check(self, words, now):
         expected, *ports = words
+        if expected == "lacks":
+            missing = self.evaluator.summary.missing
+            assert ([str(missing.port)] if missing else ["nothing"]) == ports, f"at {now} s"
+            return
         verdict = self.evaluator.verdict
         assert bool(verdict.silent or verdict.turning_away) == (expected == "alarm"), f"at {now} s"
         noted_ports = [str(note.port) for note in self.evaluator.notes]

@@ -24,7 +24,9 @@ def start(name="web", runtime=Runtime.PROCESS, ports=(80, 9229), env=()):
         service_id="s",
         service_name=name,
         slot=1,
-        spec=TaskSpec(ContainerSpec(env=env), runtime=runtime),
+        spec=TaskSpec(
+            ContainerSpec(args=("serve", "$PORT") if name == "web" and ports else (), env=env), runtime=runtime
+        ),
         ports=tuple(PortConfig(10_000 + port, port) for port in ports),
         status=TaskStatus(TaskState.RUNNING, health="healthy"),
     )

@@ -1,5 +1,6 @@
 """Connections to a published port reach a running task, whatever happens to the other tasks."""
 
+import errno
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 
@@ -15,6 +16,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import AnyRecord, Cluster, Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import NodeRole, TaskState
+from swarmtui.platforms.listeners import linux_listeners
 from swarmtui.platforms.ports import bind_error
 from swarmtui.wire.host_calls import PublishedPort
 from swarmtui.wire.node_calls import RecordsChanged
@@ -33,6 +35,21 @@ async def test_a_task_that_listens_on_ipv6_only_is_reached() -> None:
         await web.task(1, named(b"one"))
         await web.listening()
         assert await web.get() == b"one"
+
+
+@linux_only
+async def test_a_port_is_held_but_refuses_its_callers_until_the_service_has_listened_once() -> None:
+    async with published_service(is_new=True) as web:
+        web.add_task(1, free_port())
+        await web.listening()
+        assert bind_error("127.0.0.1", web.port) == errno.EADDRINUSE
+        assert linux_listeners(web.port)
+        assert await web.outcome() == "refused"
+        await web.task(2, named(b"2"))
+        await until(lambda: not web.ports.refusing_ports(), "the port opens")
+        assert await web.get() == b"2"
+        web.crash(2)
+        await (await trio.open_tcp_stream("127.0.0.1", web.port)).aclose()
 
 
 async def test_round_robin_over_running_tasks() -> None:

@@ -94,7 +94,7 @@ def test_the_commands_of_the_block_tell_broken_edits_from_working_ones(agents: t
     agent, second = agents
     agent.run(CHECK)
     address = agent.run("port web").stdout.strip()
-    assert "no answer was seen: worker (only an output check)" in agent.run("up --wait --build").stdout
+    assert "no answer was seen: worker (only an output check)" in agent.run(CHECK).stdout
 
     agent.edit("app.py", '"ok"', "misspelt")
     agent.edit("api/api.py", "health():", "health(:")

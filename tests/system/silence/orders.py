@@ -123,7 +123,8 @@ NOT_TRIED = {
     "Cluster.watch_records": "for ever; tests/client/test_key_changes.py",
     "Keys.watch": "the same",
     "Keys.lock": "tests/client/test_locks.py",
-    "Cluster.poll_until_healthy": "the loop of Services.wait_healthy, which is tried",
+    "Cluster.wait_until_working": "the wait of Services.wait_healthy, which is tried",
+    "Cluster.recheck_unhealthy": "tests/system/virtual/programs/test_unhealthy.py",
     "Tasks.frozen": "asks no node",
     "HostClient.observe": "of the host",
 }

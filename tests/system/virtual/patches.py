@@ -27,6 +27,7 @@ from trio._core import _run as trio_run
 
 import swarmtui
 from swarmtui.agent.processes import listeners
+from swarmtui.client.verdict import edits
 from swarmtui.host import retries
 from swarmtui.host.events import EventRing
 from swarmtui.host.network import bypasses
@@ -130,6 +131,7 @@ def _patch_published_ports(patch: pytest.MonkeyPatch) -> None:
     """Let the host listen on any free port, because another test or program may hold the published one."""
     open_listeners = trio.open_tcp_listeners
     patch.setattr(trio, "open_tcp_listeners", lambda port, *, host: open_listeners(0, host=host))
+    _replace(patch, ports, "hold_port", lambda host, port: contextlib.nullcontext())
     _replace(patch, ports, "check_before_bind", _check_before_bind)
     _replace(patch, platform_listeners, "find_listener", _find_foreign_server)
 
@@ -153,6 +155,8 @@ def _find_foreign_server(port: int, host: str = "") -> SimpleNamespace | None:
 def _patch_scans(patch: pytest.MonkeyPatch) -> None:
     """Hide this machine's real processes and ports, which would make a run slow and unrepeatable."""
     _replace(patch, processes, "pids", list)
+    # Files have real times. Unless a test says otherwise, one has just been edited.
+    _replace(patch, edits, "seconds_since_edit", lambda paths, limit_s: 0.0)
     _replace(patch, bypasses, "scan_task_sockets", lambda *_, **__: bypasses.SocketScan())
     _replace(patch, ports, "bind_error", _bind_error)
     _replace(patch, ports, "is_unclaimed", lambda host, port, **_: not DIALLER.get().is_listening(f"{host}:{port}"))
@@ -167,10 +171,11 @@ def _patch_scans(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(psutil, "process_iter", lambda *_: iter(()))
 
 
-def _listeners(_port: int = 0) -> list[sock_diag.Socket]:
+def _listeners(only_port: int = 0) -> list[sock_diag.Socket]:
     return [
         sock_diag.Socket(("127.0.0.1", port), ("", 0), sock_diag.TCP_LISTEN, 0, inode=process.pid)
         for port, process in DIALLER.get().holders().items()
+        if only_port in (0, port)
     ]
 
 

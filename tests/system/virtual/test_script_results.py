@@ -63,7 +63,7 @@ async def test_the_listed_fields_are_those_that_the_commands_print(world):
         "stop web",
         "start web",
         "service create --name extra -- sleep infinity",
-        "stack deploy -c compose.yaml other",
+        "stack deploy -d -c compose.yaml other",
         "stack rm other",
         "down web",
         "down",

@@ -74,6 +74,10 @@ class _Watched(Struct):
     def needs_exec(self) -> bool:
         return self.container is not None and self.container.needs_exec
 
+    @property
+    def is_costly_and_settled(self) -> bool:
+        return self.needs_exec and self.is_settled
+
     def end_probe(self) -> None:
         if self.probe:
             self.probe.cancel()
@@ -227,10 +231,10 @@ class ListenerWatch:
 
     # ------------------------------------------------------------------------------------------------------- the report
 
-    async def refresh(self) -> None:
-        """Poll all tasks again."""
+    async def refresh(self, *, reads_all: bool = False) -> None:
+        """Poll all tasks again. A settled one that needs an exec is polled only with `reads_all`."""
         self._update_tasks()
-        worth_polling = [watched for watched in self._active() if not (watched.needs_exec and watched.is_settled)]
+        worth_polling = [watched for watched in self._active() if reads_all or not watched.is_costly_and_settled]
         await _wait_for_all([watched.poller.request_for_report() for watched in worth_polling])
 
     @property
@@ -311,6 +315,20 @@ class ListenerWatch:
         if port.was_reachable:
             return port.may_accept and (has_polled or not watched.is_suspected)
         return port.may_accept or _has_passed_check(task)
+
+    def may_listen(self, target: PortTarget) -> bool:
+        """Whether the task listens on one of its ports, or that cannot be told. If not, ask for another poll."""
+        task = target.task
+        if not task.spec.is_container and sock_diag.is_available():
+            return any(sock_diag.listeners(port) for port in {target.port, *declared_ports(task)})
+        watched = self._find(target)
+        if watched is None:  # a process is watched only once it has passed its check
+            return not task.spec.is_container or bool(task.status.container_id)
+        summary = watched.evaluator.summary
+        if _has_passed_check(task) or (summary is not None and summary.missing is None):
+            return True
+        watched.poller.request()
+        return False
 
     def is_known_closed(self, target: PortTarget) -> bool:
         """Whether the target is a container that had no listener on its port at the last poll."""

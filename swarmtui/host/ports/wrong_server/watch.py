@@ -11,8 +11,8 @@ from time import time as wall_time
 import trio
 from msgspec import Struct
 
+from swarmtui.datadir.markers.given.file import read_given
 from swarmtui.datadir.markers.moved_ports import UnreadablePortTable, read_port_table
-from swarmtui.datadir.markers.no_deps import started_without_dependencies
 from swarmtui.datadir.markers.own_ports import read_own_ports
 from swarmtui.datadir.port_watchers import PortWatcher
 from swarmtui.health.ports.watched import (
@@ -122,7 +122,7 @@ class WrongServerWatch:
         self._guarded_ports = find_guarded_ports(view.services.values(), own_ports, table)
         self._watcher.watch(self._guarded_ports)
         if self._watched_ports:
-            self._excused_services = started_without_dependencies(self._directory)
+            self._excused_services = read_given(self._directory).without_dependencies
             if not had_watched_ports:
                 self._poller.request()
 

@@ -16,7 +16,7 @@ from swarmtui.host.ports.listening import container_sockets, tcp_probe, watch
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
-from tests.host.published import COMPOSE, named, published_service
+from tests.host.published import COMPOSE, SERVER, named, published_service
 from tests.support.ports import free_port, needs_ipv6
 from tests.support.real_engine.container_engine import IMAGE
 
@@ -224,7 +224,7 @@ def no_time_to_listen(monkeypatch):
 
 async def test_an_unreadable_server_is_reported_until_it_listens(engine, tmp_path, unreadable, no_time_to_listen):
     async with service_on(engine, tmp_path) as web:
-        container = Container(engine, web, 1, name="web")
+        container = Container(engine, web, 1, spec=SERVER)
         await report_until(web, web.listeners.task_ports)
         assert [silent.port for silent in web.listeners.silent_ports()] == [80]
         container.listen()

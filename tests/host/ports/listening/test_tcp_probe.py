@@ -9,14 +9,13 @@ from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
 from swarmtui.util import loopback
-from tests.host.published import COMPOSE
+from tests.host.published import COMPOSE, SERVER
 
 
 def container_of(service):
+    spec = SERVER if service == "web" else COMPOSE
     status = TaskStatus(TaskState.RUNNING, ports=(PortConfig(32768, 80),))
-    return Task(
-        id="t1", service_id="s1", service_name=service, spec=COMPOSE, ports=(PortConfig(8080, 80),), status=status
-    )
+    return Task(id="t1", service_id="s1", service_name=service, spec=spec, ports=(PortConfig(8080, 80),), status=status)
 
 
 async def times_of_connections(monkeypatch, service, accepts_at):

@@ -15,8 +15,8 @@ import trio
 import trio.testing
 
 from swarmtui.agent.task.sweep import MARK, mark_for
+from swarmtui.datadir.markers.given.file import set_given
 from swarmtui.datadir.markers.moved_ports import write_port_table
-from swarmtui.datadir.markers.no_deps import record_start
 from swarmtui.datadir.markers.own_ports import OwnPort, OwnPorts, own_ports_marker
 from swarmtui.datadir.port_watchers import find_watchers, watchers_root
 from swarmtui.host.events import EventRing
@@ -182,16 +182,16 @@ async def test_another_server_may_be_used_after_stop_or_with_no_deps(checkout):
     await checkout.start(HOLDER)
     await checkout.start(POOL, "first")
     await until(checkout.watch.report, "the note")
-    record_start(checkout.directory, ["web"], no_deps=True)
+    set_given(checkout.directory, without_dependencies=("web",))
     assert await checkout.named_tasks() == []
-    record_start(checkout.directory, ["db", "web"], no_deps=False)
+    set_given(checkout.directory, without_dependencies=())
     assert await checkout.named_tasks() == ["web.1"]
     checkout.view.services["db"] = attrs.evolve(checkout.view.services["db"], run_state=RunState.STOPPED)
     assert await checkout.named_tasks() == []
 
 
 async def test_no_deps_does_not_excuse_the_old_port_of_a_service_that_runs_at_its_new_one(checkout):
-    record_start(checkout.directory, ["web"], no_deps=True)
+    set_given(checkout.directory, without_dependencies=("web",))
     await with_lost_port(checkout)
     await checkout.start(HOLDER)
     await checkout.start(POOL, "first")

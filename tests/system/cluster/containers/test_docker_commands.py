@@ -5,6 +5,7 @@ import stat
 
 import pytest
 
+from swarmtui.client import NotHealthy
 from tests.support.real_engine.container_engine import OwnEngine, why_unavailable
 from tests.support.waiting import wait_for
 from tests.system.cluster.containers.projects import box, compose
@@ -112,7 +113,8 @@ def test_a_container_that_docker_has_stopped_is_a_problem_and_a_one_shot_is_not(
     status = project.run("status").stdout
     assert "web EXITED" in status
     assert "web.1 was stopped by another program" in status
-    project.ask(lambda cluster: cluster.services.wait_healthy())  # as released: an exit with code 0 has completed
+    with pytest.raises(NotHealthy, match=r"web\.1 was stopped by another program"):
+        project.ask(lambda cluster: cluster.services.wait_healthy())
     project.run("start", "web")
     wait_starts(project, 2)
     assert "HEALTHY" in project.run("status").stdout.split()

@@ -1,4 +1,4 @@
-"""`status --wait` runs the health check of an image, on a real engine."""
+"""On a real engine, `status --wait` runs the health check of an image, and `up --wait` applies edits."""
 
 import pytest
 
@@ -27,3 +27,31 @@ def test_an_images_check_is_run_and_a_service_with_a_directory_as_secret_is_not_
     assert "vault is unhealthy" in said
     assert "last output of web.1:\n  serving\n" in said
     assert "opened" not in said
+
+
+def test_up_wait_applies_an_edit_of_an_image_or_a_mounted_file_and_nothing_else(project: RealCluster) -> None:
+    def read(path: str) -> str:
+        return project.run("exec", "-T", "web", "cat", path).stdout
+
+    directory = project.directory
+    (directory / "Dockerfile").write_text(f"FROM {IMAGE}\nCOPY code /code\n")
+    (directory / "code").write_text("first")
+    (directory / "settings").write_text("first")
+    mounts = ["./settings:/settings:ro", "./late:/late:ro"]
+    compose(project, {"web": box("exec sleep 1000", image="edited", build=".", volumes=mounts)})
+    project.run("up", "--wait")
+    assert "building" not in project.run("up", "--wait").stdout
+
+    (directory / "new").write_text("second")
+    (directory / "new").replace(directory / "settings")
+    assert "its mounted settings was replaced" in project.run("status", "--wait", expect=1).stderr
+    assert "restarted web" in project.run("up", "--wait").stdout
+    assert read("/settings") == "second"
+
+    (directory / "late").rmdir()  # the missing source was created as a directory
+    (directory / "late").write_text("a file")
+    (directory / "code").write_text("second")
+    project.run("up", "--wait", "--no-build")
+    assert (read("/late"), read("/code")) == ("a file", "first")
+    project.run("up", "--wait")
+    assert read("/code") == "second"

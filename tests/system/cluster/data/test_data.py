@@ -31,7 +31,7 @@ def test_tasks_of_a_moved_or_copied_project_use_its_new_directory(cluster: RealC
     (first / "app" / "compose.yaml").write_text(f"services: {{w: {{command: [sh, -c, '{script}']}}}}")
     cluster.directory = first
     cluster.up(managers=1)
-    cluster.run("stack", "deploy", "-c", "app/compose.yaml", "shop")
+    cluster.run("stack", "deploy", "-d", "-c", "app/compose.yaml", "shop")
     # 0.5.0 stored a stack's directory like this.
     cluster.run("service", "create", "-d", "--name=absolute", f"--workdir={first / 'app'}", "--", "sh", "-c", script)
     run_both()

@@ -33,8 +33,8 @@ def test_a_renamed_service_takes_over_the_port_and_the_old_one_returns_with_the_
     write_project(cluster, "extra.yaml", extra={"command": "sleep 300"})
     cluster.run("up", "-d")
     cluster.run("service", "create", "--name", "manual", "--", "sleep", "300")
-    cluster.run("stack", "deploy", "-c", "extra.yaml", "tools")
-    cluster.run("stack", "deploy", "-c", "extra.yaml")
+    cluster.run("stack", "deploy", "-d", "-c", "extra.yaml", "tools")
+    cluster.run("stack", "deploy", "-d", "-c", "extra.yaml")
     identity = cluster.run("service", "inspect", "--format", "{{.ID}}", "old").stdout
     cluster.run("down")
 

@@ -303,13 +303,13 @@ def test_wait_healthy_follows_faults_on_services_and_tasks(project: RealCluster)
         cluster.host.power("once.1", "restart")
         cluster.services.wait_healthy("once")
         cluster.host.power("once.2", "kill")
-        with pytest.raises(NotHealthy, match="once has 1 of 2 healthy tasks"):
+        with pytest.raises(NotHealthy, match="once: 1 of 2 tasks failed and will not be restarted"):
             cluster.services.wait_healthy(timeout_s=1)
         cluster.host.power("once", "start")
         cluster.host.power("web", "stop")
         assert all(task.status.state.is_terminal for task in cluster.services.tasks("web"))
         cluster.services.wait_healthy()
-        with pytest.raises(NotHealthy, match=r"(?s)^not healthy after 1 s: web is stopped\nlast output.*GET /word"):
+        with pytest.raises(NotHealthy, match=r"(?s)^not healthy: web is stopped; .*\nlast output.*GET /word"):
             cluster.services.wait_healthy("web", timeout_s=1)
         cluster.host.power("web", "start")
         cluster.services.wait_healthy()

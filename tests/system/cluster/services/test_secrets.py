@@ -294,7 +294,7 @@ def test_a_stacks_secrets_are_prefixed_and_removed_with_it(cluster: RealCluster)
     cluster.environment["API_TOKEN"] = TOKEN
     for value in (FIRST, SECOND):
         (cluster.directory / "password.txt").write_text(value)
-        cluster.run("stack", "deploy", "-c", "stack.yaml", "shop")
+        cluster.run("stack", "deploy", "-d", "-c", "stack.yaml", "shop")
         assert [path.name for path in wait_for(partial(holders, cluster, value), "its file")] == ["password"]
     assert cluster.run("secret", "ls", "--format", "{{.Name}}").stdout.split() == ["shop_password", "shop_token"]
     cluster.run("stack", "rm", "shop")

@@ -27,7 +27,8 @@ configs: {motd: {content: hello}}
 def test_a_stack_survives_concurrent_deploys_and_a_secret_change_and_rm_keeps_its_volume(cluster: RealCluster):
     cluster.up(managers=3)
     (cluster.directory / "stack.yaml").write_text(PROCESSES)
-    seen, deploy = cluster.data / "volumes" / "shop_data" / "seen", ("stack", "deploy", "-c", "stack.yaml", "shop")
+    seen = cluster.data / "volumes" / "shop_data" / "seen"
+    deploy = ("stack", "deploy", "-d", "-c", "stack.yaml", "shop")
     cluster.environment["TOKEN"] = "first"
     with ThreadPoolExecutor() as pool:
         said = "".join(pool.map(lambda _: cluster.run(*deploy).stdout, range(2)))

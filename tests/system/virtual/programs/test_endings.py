@@ -94,7 +94,7 @@ class Run:
             await self._world.run("service rm web")
             return f"{CREATE} --restart-condition on-failure -- {SERVER}"
         web = {
-            "command": "sh server.sh retries" if self._has_fixed_port else SERVER,
+            "command": "sh server.sh retries $PORT" if self._has_fixed_port else SERVER,
             "ports": [f"{PORT}:{PORT}" if self._has_fixed_port else "8000:auto"],
             "environment": [f"VERSION={self._version}"],
             "deploy": {"restart_policy": {"condition": "on-failure"}},

@@ -95,7 +95,7 @@ async def test_only_an_explicit_wait_is_delayed_by_a_web_that_has_never_listened
         await world.must("up -d")
         await world.must("restart web")
     with trio.fail_after(11):
-        assert "web does not answer on its port" in await world.must_fail("up --wait --wait-timeout 3")
+        assert "nothing is listening on port" in await world.must_fail("up --wait --wait-timeout 3")
 
 
 @simulated

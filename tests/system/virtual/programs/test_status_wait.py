@@ -8,7 +8,7 @@ from typing import NamedTuple
 import pytest
 import trio
 
-from swarmtui.commands.waiting.working import RELOADER_DELAY_S
+from swarmtui.client.verdict.wait import RELOADER_DELAY_S
 from tests.system.virtual.programs.edits import CHECKED, OFTEN_CHECKED, WRONG_ANSWER, Edits
 from tests.system.virtual.programs.servers import Servers
 from tests.system.virtual.world import World, simulated

@@ -5,7 +5,7 @@ import math
 import pytest
 import trio
 
-from swarmtui.commands.waiting.fresh_checks import RECHECK_S
+from swarmtui.client.verdict.fresh_checks import RECHECK_S
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from tests.system.virtual.programs.edits import OFTEN_CHECKED, WRONG_ANSWER, Edits
 from tests.system.virtual.programs.servers import Servers

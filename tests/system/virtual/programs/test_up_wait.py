@@ -5,8 +5,8 @@ import json
 import pytest
 import trio
 
-from swarmtui.commands.waiting.fresh_checks import CHECKS_AT_ONCE_MAX
-from swarmtui.commands.waiting.working import NEW_SERVER_DELAY_S, RELOADER_DELAY_S
+from swarmtui.client.verdict.fresh_checks import CHECKS_AT_ONCE_MAX
+from swarmtui.client.verdict.wait import NEW_SERVER_DELAY_S, RELOADER_DELAY_S
 from tests.system.virtual.programs.edits import CHECKED, OFTEN_CHECKED, Edits
 from tests.system.virtual.projects import compose
 from tests.system.virtual.world import World, simulated

@@ -18,7 +18,7 @@ def write_project(world, file="compose.yaml", habit="retries", others=""):
     if file == "Procfile":
         world.write(file, f"web: sh server.sh {habit}\nworker: sleep infinity")
     else:
-        web = f"{{command: sh server.sh {habit}, ports: ['{PORT}:{PORT}', '5678:5678']}}"
+        web = f"{{command: sh server.sh {habit} $PORT, ports: ['{PORT}:{PORT}', '5678:5678']}}"
         world.write(file, f"services: {{web: {web}, {others}}}")
     return Servers(world)
 

@@ -7,13 +7,15 @@ from contextlib import suppress
 import attrs
 import trio
 
-from swarmtui.client.errors import ClientError, TryAgain, Unknown
-from swarmtui.commands.framework.command import Context
+from swarmtui.client.errors import ClientError, Refused, TryAgain, Unknown
+from swarmtui.client.routing.connections import NodeConnections
+from swarmtui.objects.causes import why_unhealthy
 from swarmtui.objects.health import fails_health_check
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.util.notifier import Notifier
+from swarmtui.wire.node_calls import Done
 from swarmtui.wire.task_calls import CheckTask
 
 CHECK_PAUSE_S = 1.0  # before a failed check is repeated
@@ -24,27 +26,33 @@ NO_ANSWER = "its health check gets no answer"
 RECHECK_S = 5.0  # how long `up` and `start` wait for the check of an unhealthy task
 
 
-async def check_task(context: Context, task: Task) -> str:
+async def check_task(connections: NodeConnections, task: Task) -> str:
     """Return why the task's check does not pass now, or ""."""
     failure = "its node gave no answer"
     try:
         # Unlike a plain call, a stream may take as long as the check, and ends if the node stops responding.
-        async for answer in context.cluster.stream(task.node_id, CheckTask(task.id)):
+        async for answer in connections.stream(task.node_id, CheckTask(task.id)):
+            assert isinstance(answer, Done)
             failure = answer.refused
     except (TryAgain, Unknown) as error:
         return error.problem
+    except Refused as error:
+        if error.rule != "forbidden":
+            raise
+        # An observer may only read the last result.
+        return why_unhealthy(task.status) if fails_health_check(task) else ""
     return failure
 
 
-async def recheck_unhealthy(context: Context, tasks: Iterable[Task]) -> bool:
+async def recheck_unhealthy(connections: NodeConnections, tasks: Iterable[Task]) -> bool:
     """Give the unhealthy ones of these tasks a chance to pass. Return whether there are any."""
     unhealthy = [task for task in tasks if is_runnable(task) and fails_health_check(task)]
 
     async def recheck(task: Task) -> None:
         with trio.move_on_after(RECHECK_S), suppress(ClientError):  # the recorded result then stands
-            await check_task(context, task)
+            await check_task(connections, task)
 
-    async with trio.open_nursery() as nursery:
+    async with open_unwrapping_nursery() as nursery:
         for task in unhealthy:
             nursery.start_soon(recheck, task)
     return bool(unhealthy)
@@ -67,9 +75,10 @@ class RepeatedChecks:
     A failed check is repeated. One that has passed is repeated only by `renew_old_passes`.
     """
 
-    def __init__(self, context: Context, nursery: trio.Nursery) -> None:
-        self.last_turn_at = -math.inf  # when the last check of the first round began
-        self._context = context
+    def __init__(self, connections: NodeConnections, nursery: trio.Nursery) -> None:
+        self.first_turn_at = math.inf  # when the first check of the first round began
+        self.last_turn_at = -math.inf  # and when its last one did
+        self._connections = connections
         self._nursery = nursery
         self._checks: dict[str, _Check] = {}  # by task ID
         self._tasks: dict[str, Task] = {}
@@ -152,8 +161,9 @@ class RepeatedChecks:
             check.running_since = trio.current_time()
             if self._first_ids and task.id in self._first_ids:
                 self._first_ids.remove(task.id)
+                self.first_turn_at = min(self.first_turn_at, check.running_since)
                 self.last_turn_at = check.running_since
-            check.failure = await check_task(self._context, task)
+            check.failure = await check_task(self._connections, task)
             check.running_since = math.inf
             check.ended_at = trio.current_time()
             has_ended.set()

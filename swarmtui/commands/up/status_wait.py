@@ -1,17 +1,20 @@
 """Runs `status --wait`, and prints its result: the status, the verdict, and the last output of what has failed."""
 
-from collections.abc import Awaitable, Callable, Collection, Sequence
+from collections.abc import Collection, Sequence
+from functools import partial
 from typing import Any
 
 from msgspec.structs import replace
 
+from swarmtui.client.verdict.wait import WorkingOutcome, WorkingRequest
+from swarmtui.commands.apply.retries import remember_verdict
+from swarmtui.commands.apply.unapplied import find_unapplied
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.query.status_report import build_status
 from swarmtui.commands.selection.project import describe_other_checkout, select_files_of
 from swarmtui.commands.waiting.cluster_poll import poll_status
 from swarmtui.commands.waiting.last_lines import OUTSIDE_KINDS, declares_secrets, show_last_lines, without_quoted_lines
-from swarmtui.commands.waiting.working import WorkingOutcome, WorkingRequest, wait_until_working
 from swarmtui.health.troubles import TroubleKind
 from swarmtui.health.working import Evidence, Finding
 from swarmtui.objects.records import Service, Task
@@ -24,19 +27,24 @@ _KINDS_OF_RUNNING_TASKS = (TroubleKind.UNHEALTHY, TroubleKind.NOT_ANSWERING)
 
 
 async def show_status_once_working(
-    context: Context,
-    names: Sequence[str],
-    began_at: float,
-    limit_s: float,
-    find_unapplied: Callable[[], Awaitable[str]],
+    context: Context, names: Sequence[str], began_at: float, limit_s: float, *, is_limit_stated: bool
 ) -> None:
-    """Wait as `wait_until_working` does, and print the result. Raises CommandFailed unless the services work."""
+    """Wait for the verdict, and print the result. Raises CommandFailed unless the services work."""
     if describe_other_checkout(context, context.cluster.directory):
         raise TryLater("another checkout's cluster does not run this code")
-    request = WorkingRequest(names=names, began_at=began_at, limit_s=limit_s, find_unapplied=find_unapplied)
-    outcome = await wait_until_working(context, request)
-    troubles = [finding.trouble for finding in outcome.findings if finding.trouble is not None]
+    request = WorkingRequest(
+        names=names,
+        began_at=began_at,
+        limit_s=limit_s,
+        ends_at=began_at + limit_s,
+        allows_slow_starts=not is_limit_stated,
+        needs_tasks=True,
+        find_unapplied=partial(find_unapplied, context, names),
+    )
+    outcome = await context.cluster.wait_until_working(request)
     failed_names = {finding.service.name for finding in outcome.failed}
+    await remember_verdict(context, [finding.service.name for finding in outcome.findings], failed_names)
+    troubles = [finding.trouble for finding in outcome.findings if finding.trouble is not None]
     status = await build_status(context, *await poll_status(context), troubles, told_elsewhere=failed_names)
     text = status.text if outcome.failure else f"{status.text}\n\n{_describe_success(outcome.findings)}"
     context.out.show(replace(status, value={**status.value, "wait": _verdict_json(outcome)}, text=text))
@@ -84,7 +92,7 @@ def _works(finding: Finding, outcome: WorkingOutcome) -> bool | None:
 async def show_output_of_findings(context: Context, failed: Sequence[Finding]) -> list[str]:
     quoted = [finding for finding in failed if _is_caused_by_program(finding)]
     names = {finding.service.name for finding in quoted}
-    running_names = {finding.service.name for finding in quoted if _is_caused_by_running_task(finding)}
+    running_names = {finding.service.name for finding in quoted if is_caused_by_running_task(finding)}
 
     def is_cause(task: Task) -> bool:
         return not (task.service_name in running_names and has_ended(task))
@@ -99,7 +107,7 @@ def _is_caused_by_program(finding: Finding) -> bool:
     return finding.trouble is None or finding.trouble.kind not in OUTSIDE_KINDS
 
 
-def _is_caused_by_running_task(finding: Finding) -> bool:
+def is_caused_by_running_task(finding: Finding) -> bool:
     """Whether a task runs but does not answer, so that one that failed earlier is not the cause."""
     return finding.trouble is not None and finding.trouble.kind in _KINDS_OF_RUNNING_TASKS
 

@@ -1,0 +1,8 @@
+"""The one record of what `up` was given: its files, the services that it has selected, and its variables.
+
+record        the contents of `given.json`, which is in the project and has no values
+file          reads and changes that file
+private       the values: the shell and a piped `.env`, in one file outside the project, until the cluster stops
+withheld      the variables that tasks do not inherit, because they hold secrets
+old_files     reads the separate files of releases up to 0.20.0
+"""
