@@ -18,6 +18,7 @@ lazy from swarmtui.engine.removal import remove_containers
 
 ENGINE_NAME = "engine"  # a file in the node's directory that holds the engine's address
 RUN_NAME = "engine-run"  # a file beside it, which identifies the node's latest process that has started a container
+TEMPORARY_FLAG = "temporary"  # an argument of `node_cleanup`
 
 
 def node_engines(directory: Path) -> list[str]:

@@ -1,6 +1,6 @@
 """Ends a node's containers. The launcher runs this as a program when its node dies:
 
-python -m swarmtui.engine.node_cleanup ENGINE NODE_DIRECTORY CLUSTER_ID NODE_ID RUN
+python -m swarmtui.engine.node_cleanup ENGINE NODE_DIRECTORY CLUSTER_ID NODE_ID RUN [temporary]
 """
 
 import sys
@@ -13,13 +13,13 @@ from swarmtui.datadir.files import read_text_or_empty
 from swarmtui.datadir.markers.kept_containers import keeps_containers
 from swarmtui.engine.api import EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, RUN
-from swarmtui.engine.leftovers import RUN_NAME
+from swarmtui.engine.leftovers import RUN_NAME, TEMPORARY_FLAG
 from swarmtui.engine.removal import is_reusable, remove_containers
 from swarmtui.engine.responses import Json
 
 
 def main() -> int:
-    address, node_path, cluster_id, node_id, run = sys.argv[1:]
+    address, node_path, cluster_id, node_id, run, *flags = sys.argv[1:]
     directory = Path(node_path)
 
     def is_of_this_run(container: Json) -> bool:
@@ -28,7 +28,9 @@ def main() -> int:
         return bool(container["Labels"].get(RUN) == run)
 
     labels = {CLUSTER: cluster_id, NODE: node_id}
-    is_kept = keeps_containers(directory.parents[1])  # `directory` is .swarmtui/nodes/NAME
+    # If the project was moved or `.swarmtui/` deleted, nobody has asked for the containers' files to be deleted.
+    is_state_gone = not directory.is_dir() and TEMPORARY_FLAG not in flags
+    is_kept = is_state_gone or keeps_containers(directory.parents[1])  # `directory` is .swarmtui/nodes/NAME
     try:
         trio.run(partial(remove_containers, address, labels, keep_reusable=is_kept, where=is_of_this_run))
     except (EngineAway, EngineRefused) as error:

@@ -13,6 +13,7 @@ import trio
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, SETTINGS, TASK
 from swarmtui.engine.responses import Json
+from swarmtui.engine.stopped_names import give_up_name
 
 
 async def remove_containers(
@@ -27,23 +28,25 @@ async def remove_containers(
     """Remove the matching containers and return their count. Try all of them before raising any error.
 
     `with_networks` also removes the networks with these labels, and `keep_stopped` spares the containers that have
-    exited. `keep_reusable` only kills those that a later task can reuse.
+    exited. `keep_reusable` only kills those that a later task can reuse, and makes them give up their names.
     """
     if not labels.get(CLUSTER):
         raise ValueError("the cluster label is required")
     engine = Engine(address)
     errors: list[Exception] = []
 
-    async def remove(remove_by_id: Callable[[str], Awaitable[None]], id: str) -> None:
+    async def remove[T](action: Callable[[T], Awaitable[None]], target: T) -> None:
         try:
-            await remove_by_id(id)
+            await action(target)
         except (EngineAway, EngineRefused) as error:
             errors.append(error)
 
-    async def kill(id: str) -> None:
-        with suppress(EngineRefused):  # It has just exited.
-            await engine.signal(id, "SIGKILL")
-            await engine.wait(id)
+    async def keep(container: Json) -> None:
+        if container["State"] != "exited":
+            with suppress(EngineRefused):  # It has just exited.
+                await engine.signal(container["Id"], "SIGKILL")
+                await engine.wait(container["Id"])
+        await give_up_name(engine, container)
 
     try:
         # A TASK label means that the container is from `swarmtui run`, so its anonymous volumes are removed too.
@@ -55,8 +58,7 @@ async def remove_containers(
         container_ids = [container["Id"] for container in containers if container not in kept]
         async with trio.open_nursery() as nursery:
             for container in kept:
-                if container["State"] != "exited":
-                    nursery.start_soon(remove, kill, container["Id"])
+                nursery.start_soon(remove, keep, container)
             for id in container_ids:
                 nursery.start_soon(remove, remove_container, id)
         networks = []

@@ -15,7 +15,7 @@ from swarmtui.datadir.files import read_text_or_empty
 from swarmtui.datadir.markers.marker import text_marker
 from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.engine.api import Engine
-from swarmtui.engine.leftovers import ENGINE_NAME, RUN_NAME
+from swarmtui.engine.leftovers import ENGINE_NAME, RUN_NAME, TEMPORARY_FLAG
 from swarmtui.program import command
 from swarmtui.storage.files import replace_file
 
@@ -31,7 +31,9 @@ async def register_removal(engine: Engine, env: TaskEnvironment, run: str, launc
     LauncherLost or LauncherRefused, do not create the container.
     """
     text_marker(env.directory / RUN_NAME).write(run, durable=False)
-    arguments = (engine.address, str(env.directory), env.manifest.id, env.node.id, run)
+    arguments = [engine.address, str(env.directory), env.manifest.id, env.node.id, run]
+    if env.manifest.is_temporary:
+        arguments.append(TEMPORARY_FLAG)
     await launcher.set_cleanup_command(command(NODE_CLEANUP, *arguments))
 
 

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, SLOT
+from swarmtui.engine.stopped_names import give_up_name
 from swarmtui.objects.compose_containers import NAME_LABEL
 
 
@@ -25,7 +26,7 @@ async def rename_container(engine: Engine, container: str, labels: Mapping[str, 
     with contextlib.suppress(EngineRefused):
         for holder in await engine.list_containers({CLUSTER: labels[CLUSTER], NAME_LABEL: name}):
             is_superseded = holder["State"] == "exited" or holder["Labels"].get(SLOT) == labels.get(SLOT)
-            if f"/{name}" in holder["Names"] and holder["Id"] != container and is_superseded:
-                await engine.rename(holder["Id"], f"{name}-{holder['Id'][:12]}")
+            if holder["Id"] != container and is_superseded:
+                await give_up_name(engine, holder)
     with contextlib.suppress(EngineRefused):
         await engine.rename(container, name)

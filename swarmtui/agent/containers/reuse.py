@@ -2,6 +2,7 @@
 
 A container's labels, port bindings and mounts cannot be changed. A container is therefore reused only by the node that
 created it, and the next task takes over its ports. After a restart, the node recognizes it by its `reuse_labels`.
+A container that cannot be reused is removed only if the user has changed its service. Otherwise it is set aside.
 
 Task files are mounted through a symbolic link, which is updated for each new task. An engine in a VM keeps the files
 that it first mounted, so the secret files themselves pass from task to task, and are empty in between.
@@ -9,6 +10,7 @@ that it first mounted, so the secret files themselves pass from task to task, an
 
 import contextlib
 import shutil
+from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
 
@@ -20,6 +22,8 @@ from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.reuse_labels import (
     LINKS_NAME,
+    Change,
+    compare_container,
     labelled_ports,
     links_directory,
     reuse_labels,
@@ -32,6 +36,7 @@ from swarmtui.datadir.layout import NodeLayout
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, LINK, NODE, RUN, SETTINGS, SLOT, slot_key
 from swarmtui.engine.responses import Json
+from swarmtui.engine.stopped_names import give_up_name, is_set_aside, set_aside
 from swarmtui.engine.virtual_machine import wait_for_release
 from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.records import Task
@@ -49,7 +54,6 @@ class _StartedContainer(Struct, eq=False):
     """A container that this node has started, and that may pass from one task of its slot to the next."""
 
     plan: ContainerPlan  # of its latest task
-    settings: str  # from `settings_digest`; only a task with equal settings may reuse the container
     stopped_id: str = ""  # the container's ID, set once it has stopped
 
     @property
@@ -71,7 +75,7 @@ class StoppedContainers:
         return task_id in self._containers_by_task or task_id in self._earlier_links
 
     async def take_over_slot(self, engine: Engine, plan: ContainerPlan) -> tuple[ContainerPlan, ReusedContainer | None]:
-        """Return the plan to start, and the container to reuse, if any. Remove the slot's other stopped containers.
+        """Return the plan to start, and the container to reuse, if any. Clear the slot of other stopped containers.
 
         Raises EngineAway, EngineRefused and OSError.
         """
@@ -84,13 +88,13 @@ class StoppedContainers:
         kept_by_id = {started.stopped_id: started for started in self._containers_by_task.values()}
         slot_container = kept_by_id.get(containers[0]["Id"]) if containers else None
         reused = None
-        if slot_container and slot_container.settings == settings:
+        if slot_container and compare_container(containers[0]["Labels"], plan, self._env) is Change.NONE:
             reused = await _inspect_for_reuse(engine, slot_container)
         other_containers = containers[1:] if reused else containers
         for container in other_containers:
-            # Also remove a kept container that the user restarted with `docker start`: it belongs to no task.
+            # Also a kept container that the user restarted with `docker start`: it belongs to no task.
             if container["State"] == "exited" or container["Id"] in kept_by_id:
-                await engine.remove(container["Id"])
+                await self._remove_or_set_aside(engine, container, plan)
         if slot_container and reused and self._is_still_kept(slot_container):
             refill_files(slot_container.emptied_secrets, plan.directory / SECRETS_NAME)
             plan_with_ports = attrs.evolve(plan, ports=slot_container.plan.ports)
@@ -99,9 +103,18 @@ class StoppedContainers:
         else:
             reused = None
             link = links_directory(plan) / plan.task.id
-            slot_container = _StartedContainer(_mount_through_symlink(plan, settings, link), settings)
+            slot_container = _StartedContainer(_mount_through_symlink(plan, settings, link))
         self._containers_by_task[plan.task.id] = slot_container
         return slot_container.plan, reused
+
+    async def _remove_or_set_aside(self, engine: Engine, container: Json, plan: ContainerPlan) -> None:
+        labels = container["Labels"]
+        if SETTINGS not in labels or compare_container(labels, plan, self._env) is Change.BY_USER:
+            await engine.remove(container["Id"])
+            return
+        if container["State"] != "exited":
+            await engine.signal(container["Id"], "SIGKILL")
+        await set_aside(engine, container)
 
     def _is_left_by_earlier_run(self, container: Json) -> bool:
         """One that was only created does not count, because its `pre_start` steps may not have run."""
@@ -116,7 +129,7 @@ class StoppedContainers:
         earlier_plan = attrs.evolve(plan, directory=link, ports=labelled_ports(labels))
         last_task_id = next((task_id for task_id, other in self._earlier_links.items() if other == link), link.name)
         self._earlier_links.pop(last_task_id, None)
-        self._containers_by_task[last_task_id] = _StartedContainer(earlier_plan, labels[SETTINGS], container["Id"])
+        self._containers_by_task[last_task_id] = _StartedContainer(earlier_plan, container["Id"])
         self._recovered_ids.add(container["Id"])
 
     def _is_still_kept(self, container: _StartedContainer) -> bool:
@@ -136,6 +149,9 @@ class StoppedContainers:
         if started and may_keep and not running:
             set_aside_emptied(plan.directory / SECRETS_NAME, started.emptied_secrets)
             started.stopped_id = container
+            for stopped in in_slot:
+                if stopped["Id"] == container:
+                    await give_up_name(engine, stopped)
             return
         await engine.remove(container)
         if running:  # After a failed update, the old container gets its name back.
@@ -149,17 +165,23 @@ class StoppedContainers:
             if started and started not in self._containers_by_task.values():
                 _remove_link(started.plan.directory)
                 if started.stopped_id:
-                    await engine.remove(started.stopped_id)
+                    for container in await self._list_containers(engine, {LINK: str(started.plan.directory)}):
+                        await engine.remove(container["Id"])
             elif earlier_link is not None:
-                for container_id in await engine.containers({CLUSTER: self._env.manifest.id, LINK: str(earlier_link)}):
-                    if container_id in self._recovered_ids:  # A new task has taken it meanwhile.
+                for container in await self._list_containers(engine, {LINK: str(earlier_link)}):
+                    if container["Id"] in self._recovered_ids:  # A new task has taken it meanwhile.
                         return
-                    await engine.remove(container_id)
+                    await engine.remove(container["Id"])
                 _remove_link(earlier_link)
 
     async def _list_slot_containers(self, engine: Engine, task: Task) -> list[Json]:
         """List the slot's containers on all nodes, newest first."""
-        return await engine.list_containers({CLUSTER: self._env.manifest.id, SLOT: slot_key(task)})
+        return await self._list_containers(engine, {SLOT: slot_key(task)})
+
+    async def _list_containers(self, engine: Engine, labels: Mapping[str, str]) -> list[Json]:
+        """List the cluster's containers with these labels, except those that are set aside."""
+        containers = await engine.list_containers({CLUSTER: self._env.manifest.id, **labels})
+        return [container for container in containers if not is_set_aside(container)]
 
 
 def _read_links(env: TaskEnvironment) -> dict[str, Path]:
@@ -185,9 +207,9 @@ def _remove_link(link: Path) -> None:
 async def _inspect_for_reuse(engine: Engine, stopped_container: _StartedContainer) -> ReusedContainer | None:
     """Return the stopped container for reuse, or None if a resource that it needs is gone or replaced.
 
-    A container that `docker start` has already started is adopted as it is. Returning None gets the container replaced,
-    which loses its files. So an obstacle that may pass, such as a port in use, raises EngineAway, EngineRefused or
-    OSError instead.
+    A container that `docker start` has already started is adopted as it is. Returning None gets the service a new
+    container, without its files. So an obstacle that may pass, such as a port in use, raises EngineAway,
+    EngineRefused or OSError instead.
     """
     try:
         inspected = await engine.inspect(stopped_container.stopped_id)

@@ -16,6 +16,7 @@ from swarmtui.engine.labels import CLUSTER, NODE
 from swarmtui.platforms.psutil_errors import UNREADABLE
 lazy from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 lazy from swarmtui.engine.removal import remove_containers
+lazy from swarmtui.engine.stopped_names import set_aside
 
 END_TIMEOUT_S = 60.0  # longer than most tasks take to stop
 POLL_INTERVAL_S = 0.2
@@ -59,10 +60,18 @@ async def _has_one_off_container(address: str, cluster_id: str) -> bool:
     return False
 
 
-async def remove_leftovers(context: Context, record: ClusterRecord) -> None:
-    """Remove the containers and networks of a cluster that has ended, because they would block Compose."""
+async def remove_leftovers(context: Context, record: ClusterRecord, *, keeps_files: bool = False) -> None:
+    """Remove the containers and networks of a cluster that has ended, because they would block Compose.
+
+    With `keeps_files`, the containers that follow Compose's rules are set aside instead.
+    """
+    labels = {CLUSTER: record.manifest.id}
     for address in record.engines:
         try:
-            await remove_containers(address, {CLUSTER: record.manifest.id}, with_networks=True)
+            await remove_containers(address, labels, with_networks=True, keep_reusable=keeps_files)
+            if keeps_files:
+                async with aclosing(Engine(address)) as engine:
+                    for container in await engine.list_containers(labels):
+                        await set_aside(engine, container)
         except (EngineAway, EngineRefused) as error:
             context.out.show(Note(f"containers of the deleted cluster may be left at {address}: {error}"))

@@ -1,8 +1,7 @@
 """Marks a cluster whose Compose containers outlast its nodes, as they outlast Ctrl-C or a reboot under Compose.
 
-`up` writes the marker, and `down` deletes it before it stops the cluster. A cluster whose directory was deleted or
-moved has lost the marker, and so removes its containers too. The marker holds a random ID, which identifies the period
-until the next `down`.
+`up` writes the marker, and `down` deletes it before it stops the cluster. The marker holds a random ID, which
+identifies the period until the next `down`.
 """
 
 from contextlib import suppress

@@ -3,8 +3,11 @@
 from pathlib import Path
 from unittest.mock import Mock
 
+import pytest
+
 from swarmtui.agent.containers.request import ContainerPlan
-from swarmtui.agent.containers.reuse_labels import settings_digest
+from swarmtui.agent.containers.reuse_labels import Change, compare_container, reuse_labels, settings_digest
+from swarmtui.engine.labels import DIRECTORY
 from swarmtui.objects.records import Task
 from tests.objects.project_files import project
 
@@ -28,3 +31,33 @@ def test_the_digest_never_changes_since_that_would_delete_the_files_of_all_conta
     plan = ContainerPlan(task, "shop-db-1", config, Path("/shop/tasks/t1"), (), None, image_id="sha256:1")
     digest = settings_digest(plan, Mock(state_directory=Path("/shop/.swarmtui")))
     assert digest == "f659a0e672fe552959ee4f02400b1f6f654e9a6526419ef2fd07a8ad2dabb27f"
+
+
+def planned(directory="/shop", state="/state", image="sha256:1", mounts=()):
+    """Return a plan and its node's environment. A mount is a source in the `project` or among the `task`'s files."""
+    spec = project(FILE).services["db"]
+    task = Task(id="t1", service_id="s1", service_name="db", spec=spec.task_template)
+    sources = {"project": f"{directory}/init", "task": f"{state}/tasks/t1/secrets/password"}
+    binds = [{"Type": "bind", "Source": sources[mount]} for mount in mounts]
+    config = {"Labels": {DIRECTORY: directory}, "HostConfig": {"Mounts": binds}}
+    plan = ContainerPlan(task, "shop-db-1", config, Path(state, "tasks/t1"), (), None, image_id=image)
+    return plan, Mock(state_directory=Path(directory, ".swarmtui"))
+
+
+@pytest.mark.parametrize(
+    ("mounts", "now", "expected"),
+    [
+        (("project", "task"), {}, Change.NONE),
+        (("project", "task"), {"image": "sha256:2"}, Change.BY_USER),
+        (("task",), {"directory": "/renamed"}, Change.NONE),
+        (("project",), {"directory": "/renamed"}, Change.OTHER),
+        (("project",), {"state": "/new"}, Change.NONE),
+        (("task",), {"state": "/new"}, Change.OTHER),
+        (("task",), {"state": "/new", "image": "sha256:2"}, Change.BY_USER),
+        ((), {"directory": "/renamed", "image": "sha256:2"}, Change.OTHER),  # nothing proves who has changed it
+    ],
+)
+def test_only_a_change_by_the_user_deletes_a_container(mounts, now, expected):
+    plan, env = planned(mounts=mounts)
+    labels = plan.config["Labels"] | reuse_labels(plan, settings_digest(plan, env), Path("/state/containers/t1"))
+    assert compare_container(labels, *planned(mounts=mounts, **now)) is expected

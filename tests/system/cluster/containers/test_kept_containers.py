@@ -1,5 +1,6 @@
 """A Compose container keeps its files until `down`, `rm` or a change, on a real engine."""
 
+import re
 import signal
 
 import pytest
@@ -30,8 +31,10 @@ def test_it_outlasts_ctrl_c_and_a_reboot_but_not_down_rm_or_a_change(project: Re
         wait_for(lambda: project.run("exec", "app", "cat", "/starts", expect=None).stdout == "\n", "the first start")
         foreground.send_signal(signal.SIGINT)
         foreground.communicate(timeout=PATIENCE_S)
-    assert len(engine.names("status=exited")) == 1
+    (stopped_name,) = engine.names("status=exited")
     assert starts_after_up(project) == 2
+    (name,) = engine.names()
+    assert stopped_name.startswith(f"{name}-"), "Compose could have used the name meanwhile"
 
     engine.stop()
     project.kill_everything()
@@ -47,6 +50,56 @@ def test_it_outlasts_ctrl_c_and_a_reboot_but_not_down_rm_or_a_change(project: Re
     project.run("down")
     assert engine.names() == []
     assert starts_after_up(project) == 1
+
+
+def set_aside_starts(project: RealCluster, engine: OwnEngine) -> list[int]:
+    """Run `up`, and count the starts of each container that it names as kept, with the command that it prints."""
+    counts = []
+    for name in re.findall(r"docker cp (\S+):PATH", project.run("up", "-d").stderr):
+        engine.docker("cp", f"{name}:/starts", str(project.directory))
+        counts.append(len((project.directory / "starts").read_text()))
+    return counts
+
+
+@pytest.mark.parametrize("is_running", [False, True], ids=["stopped", "running"])
+def test_a_renamed_project_reuses_a_container_or_sets_it_aside(
+    project: RealCluster, engine: OwnEngine, is_running: bool
+) -> None:
+    project.directory /= "shop"
+    (project.directory / "src").mkdir(parents=True)
+    compose(project, {"app": COUNTER, "mounting": {**COUNTER, "volumes": ["./src:/src"]}})
+    assert starts_after_up(project) == 1
+    if not is_running:
+        project.kill_everything()
+    project.directory = project.directory.rename(project.directory.with_name("renamed"))
+    if is_running:
+        wait_for(lambda: not project.everything(), "the renamed cluster to stop")
+    assert set_aside_starts(project, engine) == [1]
+    assert starts_after_up(project) == 2
+
+    project.run("restart", "mounting")
+    assert set_aside_starts(project, engine) == [1]
+    project.run("down")
+    assert engine.names() == []
+
+
+def test_it_is_set_aside_if_its_network_is_pruned_or_its_node_is_drained(
+    project: RealCluster, engine: OwnEngine
+) -> None:
+    compose(project, {"app": COUNTER}, **{"x-swarmtui": {"managers": 1, "workers": 1}})
+    assert starts_after_up(project) == 1
+    project.run("restart", "app")
+    project.run("stop", "app")
+    engine.docker("network", "prune", "--force")
+    assert set_aside_starts(project, engine) == [2]
+
+    node = project.run("ps", "--format", "{{.Node}}").stdout.split()[0]
+    project.run("node", "drain", "--yes", "--detach=false", node)
+    assert set_aside_starts(project, engine) == [1, 2]
+
+    compose(project, {"app": {**COUNTER, "environment": {"MODE": "other"}}}, **{"x-swarmtui": {"workers": 1}})
+    assert set_aside_starts(project, engine) == [1, 2], "the user's change deletes only the current container"
+    assert len(engine.names()) == 3
 
 
 def test_after_down_only_a_new_image_renews_a_volume_inside_a_bind_mount(

@@ -150,7 +150,9 @@ def test_a_project_takes_its_volumes_back_after_git_clean(project: RealCluster, 
     assert f"this directory's earlier cluster: {state}_data" in project.run("up", "-d").stderr
     saved = [] if state == "killed" else ["saved"]
     assert files(project, "db", "/data", "/cache") == ["named", *saved, "anonymous"]
-    assert engine.names(f"label=swarmtui.cluster={id}") == [f"{state}-db-1"]
+    assert engine.names(f"label=swarmtui.cluster={id}", "status=running") == [f"{state}-db-1"]
+    set_aside = [name for name in engine.names(f"label=swarmtui.cluster={id}") if "-kept-" in name]
+    assert len(set_aside) == (state != "stopped"), "only down deletes a container"
 
     project.kill_everything()
     moved = project.data.rename(project.directory.parent / "moved")
