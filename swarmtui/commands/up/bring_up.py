@@ -37,6 +37,7 @@ lazy from swarmtui.commands.machine.shutdown import down_line
 lazy from swarmtui.commands.up.apply import apply_and_wait
 lazy from swarmtui.commands.up.foreground import stay_in_foreground, stop_project
 lazy from swarmtui.commands.up.result import show_addresses
+lazy from swarmtui.commands.up.set_aside_containers import describe_set_aside_containers
 lazy from swarmtui.commands.up.upgrade import upgrade_if_older
 lazy from swarmtui.commands.watch.actions import watch_project
 
@@ -153,6 +154,9 @@ async def _apply_project(context: Context, deployment: Deployment, plan: UpPlan,
     failures = await apply_and_wait(context, deployment, plan, on_applied=on_applied)
     for warning in describe_files_in_project(deployment.project.directory):
         context.out.show(Note(warning))
+    if deployment.project.has_containers:
+        for note in await describe_set_aside_containers(context, deployment.manifest.id):
+            context.out.show(Note(note))
     if not failures and not deployment.manifest.is_temporary:
         await show_addresses(context, deployment.project)
     return failures

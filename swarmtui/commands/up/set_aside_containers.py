@@ -18,5 +18,6 @@ async def _describe(cluster_id: str, engine: Engine) -> list[str]:
     for container in filter(is_set_aside, await engine.list_containers({CLUSTER: cluster_id}, status=["exited"])):
         name = container_name(container)
         fact = f"{container['Labels'][SERVICE]} could not reuse its container {name}, which keeps its files until down"
-        notes.append(f"{fact}; copy them with: docker cp {name}:PATH .")
+        # `docker cp` fails if a mounted directory is gone.
+        notes.append(f"{fact}; save them with: docker export --output {name}.tar {name}")
     return notes

@@ -2,6 +2,7 @@
 
 import re
 import signal
+import tarfile
 
 import pytest
 
@@ -55,9 +56,10 @@ def test_it_outlasts_ctrl_c_and_a_reboot_but_not_down_rm_or_a_change(project: Re
 def set_aside_starts(project: RealCluster, engine: OwnEngine) -> list[int]:
     """Run `up`, and count the starts of each container that it names as kept, with the command that it prints."""
     counts = []
-    for name in re.findall(r"docker cp (\S+):PATH", project.run("up", "-d").stderr):
-        engine.docker("cp", f"{name}:/starts", str(project.directory))
-        counts.append(len((project.directory / "starts").read_text()))
+    for file, name in re.findall(r"docker export --output (\S+) (\S+)", project.run("up", "-d").stderr):
+        engine.docker("export", "--output", str(project.directory / file), name)
+        with tarfile.open(project.directory / file) as archive:
+            counts.append(archive.getmember("starts").size)
     return counts
 
 
@@ -94,7 +96,7 @@ def test_it_is_set_aside_if_its_network_is_pruned_or_its_node_is_drained(
     assert set_aside_starts(project, engine) == [2]
 
     node = project.run("ps", "--format", "{{.Node}}").stdout.split()[0]
-    project.run("node", "drain", "--yes", "--detach=false", node)
+    project.run("drain", "--yes", "--detach=false", node)
     assert set_aside_starts(project, engine) == [1, 2]
 
     compose(project, {"app": {**COUNTER, "environment": {"MODE": "other"}}}, **{"x-swarmtui": {"workers": 1}})
