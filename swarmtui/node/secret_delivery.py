@@ -5,6 +5,7 @@ from pathlib import Path
 from swarmtui.datadir.layout import NodeLayout
 from swarmtui.objects.dispatch import ValueGiven, ValueWanted
 from swarmtui.objects.records import Config, Secret, Task
+from swarmtui.objects.sealed_specs import KEY_IS_LOST
 from swarmtui.objects.secret_references import SECRET, references_of
 from swarmtui.storage.secrets_key import KEY_FILE, Keyring
 from swarmtui.store import Store
@@ -37,6 +38,8 @@ def _plaintext(record: Secret | Config | None, directory: Path) -> bytes:
     if record is None:
         raise _Unavailable("was removed")
     if isinstance(record, Config):
+        if record.sealed:
+            raise _Unavailable(KEY_IS_LOST)
         return record.data
     authority = NodeLayout(directory).cluster.authority
     try:

@@ -12,7 +12,15 @@ import attrs
 from swarmtui.objects.causes import was_evicted, was_lost_in_restart
 from swarmtui.objects.records import JobStatus, Service, Task
 from swarmtui.objects.schedules import check_schedule, check_timezone, format_local_time
-from swarmtui.objects.specs import REPLICAS_MAX, JobMode, ReplicatedJobMode, ServiceSpec, UpdateConfig, replicas_of
+from swarmtui.objects.specs import (
+    REPLICAS_MAX,
+    SEALED_PREFIX,
+    JobMode,
+    ReplicatedJobMode,
+    ServiceSpec,
+    UpdateConfig,
+    replicas_of,
+)
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.objects.updates import tasks_digest
 
@@ -35,6 +43,8 @@ def is_run_requested(service: Service) -> bool:
         return service.spec.task_template.force_update > status.force_update
     if not status.iteration:
         return True
+    if status.work.startswith(SEALED_PREFIX):  # Its key is lost, so a change of the spec proves nothing.
+        return service.spec.task_template.force_update > status.force_update
     # Comparing the versions is a shortcut that avoids the digest. A new version alone, as for a label, starts no run.
     return status.spec_version != service.spec_version and status.work != job_spec_digest(service.spec)
 

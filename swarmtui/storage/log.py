@@ -224,6 +224,16 @@ class RaftStorage:
         with suppress(DiskRefuses):  # the next compaction deletes the old segments instead
             self._with_error_guard("compaction", self._drop_all_but_last_segment)
 
+    def start_segment(self) -> int:
+        """Write all further entries to a new segment, and return the highest index in the earlier ones.
+
+        Raises DiskFailure or DiskRefuses.
+        """
+        self._raise_if_failed()
+        highest = max(segment.highest for segment in self._segments)
+        self._with_error_guard("writing", self._open_next_segment)
+        return highest
+
     def compact(self, index: int) -> None:
         """Delete the segments that hold only entries up to `index`.
 
@@ -266,7 +276,7 @@ class RaftStorage:
         if self.failure is not None:
             raise self.failure
 
-    def _with_error_guard(self, operation: str, action: Callable[[], None]) -> None:
+    def _with_error_guard(self, operation: str, action: Callable[[], object]) -> None:
         """Run `action`, and raise an OSError as DiskRefuses or DiskFailure. A failure is kept for all later writes."""
         try:
             action()
@@ -288,9 +298,7 @@ class RaftStorage:
         tail = self._tail
         assert tail is not None
         if tail.offset + space > tail.size or tail.frame_count >= SEGMENT_FRAMES_MAX:
-            full_tail = tail
-            tail = self._open_segment(self._segments[-1].number + 1, full_tail.chain, space)
-            full_tail.file.close()
+            tail = self._open_next_segment(space)
         self._write_frame(tail, parts, tail.file.write_durably_at)
         self._compacted_index_on_disk = head
         for record in records:
@@ -326,6 +334,13 @@ class RaftStorage:
         if record.entries:
             self._last_index = record.entries[-1].index
             self._segments[-1].highest = max(self._segments[-1].highest, self._last_index)
+
+    def _open_next_segment(self, space: int = 0) -> Tail:
+        old_tail = self._tail
+        assert old_tail is not None
+        tail = self._open_segment(self._segments[-1].number + 1, old_tail.chain, space)
+        old_tail.file.close()
+        return tail
 
     def _open_segment(self, number: int, previous: int, space: int = 0) -> Tail:
         """Create a segment with its opening frame under a temporary name, sync it and rename it into place.

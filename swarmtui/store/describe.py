@@ -136,7 +136,7 @@ def _describe_operation(operation: Operation, store: Store | None, as_proposed: 
     if isinstance(operation, Create):
         return _describe_create(operation.record, store)
     if isinstance(operation, Update):
-        return _describe_update(operation.record, store)
+        return _describe_update(operation.record if store is None else store.open_record(operation.record), store)
     if isinstance(operation, Remove):
         return f"remove {_display_name_by_id(operation.table, operation.id, store)}"
     assert isinstance(operation, Require)

@@ -144,7 +144,8 @@ def plan_value(context: Context, source: ValueSource, tables: TableSnapshot) -> 
     with read_value(source) as value:
         labels = _labels_to_store(context, source, value, tables)
         newest = newest_by_name(tables.values).get((source.kind, source.name.lower()))
-        return staging_operation(value_store(context, source.kind), newest, source.name, value, labels)
+        values = value_store(context, source.kind)
+        return staging_operation(values, newest, source.name, value, labels, may_hold_variables=not source.file)
 
 
 async def stage_source(context: Context, source: ValueSource) -> Secret | Config | None:

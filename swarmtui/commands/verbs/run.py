@@ -38,6 +38,7 @@ from swarmtui.objects.addresses import published_addresses
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.objects.sealed_specs import KEY_IS_LOST, is_key_lost
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.project.compose.secrets import secret_variables
 from swarmtui.util.errors import ExpectedError
@@ -62,8 +63,7 @@ lazy from swarmtui.project.selection import select_services, without_manual_jobs
 if TYPE_CHECKING:
     from swarmtui.commands.loading.loaded_project import LoadedProject
     from swarmtui.objects.records import Service
-    from swarmtui.objects.specs import ServiceSpec
-
+from swarmtui.objects.specs import ServiceSpec
 
 VARIABLES = option(
     "-e --env", "Set an environment variable; KEY alone copies it from your shell", metavar="KEY=VALUE", repeated=True
@@ -264,6 +264,8 @@ def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dic
         if image not in ("", built_image(file_spec)):
             return _with_image(merged, image)
         return merged
+    if service is not None and is_key_lost(service.spec):
+        raise CommandFailed(f"{name} {KEY_IS_LOST}")
     return service.spec if service is not None else file_specs[name]
 
 
