@@ -1,4 +1,8 @@
-"""Finds credentials in a spec, by their names and by the syntax in which common programs take them."""
+"""Finds credentials in a spec, by their names and by the syntax in which common programs take them.
+
+A node searches its tasks' output, so the search must take linear time. A pattern that reads far ahead therefore has a
+second branch (`_or_skip`), which consumes the text that it has read in vain.
+"""
 
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -13,6 +17,11 @@ _NAME = (
     r"(?:(?<!by)pass|passw(?:or)?d|passphrase|pwd|secret|token|credentials?|(?:[_.-]|api|access|secret|private)key"
     r"|key[_-]base|masterauth|authorization|oauth2-bearer|(?:auth|basic|digest)\.users|[_.-]pw)"
 )
+_NUMBERED = r"(?:[_.-]?\d{1,9})?"  # as in `DB_PASSWORD_1`
+# With another suffix, a name may also be a setting, such as `PASSWORD_MIN_LENGTH`, `MAX_TOKENS` or `TOKEN_URL`.
+# Its value then counts only if it has 8 characters, and is neither a number nor a URL.
+_SUFFIX = r"(?:s|s?\d{0,9}[_.-][\w.-]{1,64})"
+_LOOKS_SECRET = r"""(?=["']?[^\s"']{8})(?!["']?(?:\d++(?![^\s"'&;])|\w{1,32}://))"""
 _QUOTED = r"""\\"[^"]+"|"[^"]+"|'[^']+'"""
 _CONTINUATION = r"\\\r?\n"
 _GAP = rf"(?:[ \t]|{_CONTINUATION}|\\ )++"  # YAML's folding turns a line continuation into a backslash and a space
@@ -22,28 +31,44 @@ _VALUE = rf"(?P<value>{_QUOTED}|{_WORD})"
 _WORDS = rf"""(?P<value>{_QUOTED}|{_WORD}(?: +\w[^\s"'&;=:]*(?![^\s"'&;]))*)"""
 _BLOCK_HEADER = r"[|>][-+\d]{0,2}[ \t]*\r?\n"  # in YAML, the value is on the following lines
 # The rest of one command. The `&` of a URL and the `;` of a header or a statement do not end it.
-_ARGUMENTS = r"""(?:[^;&|]|&(?=\w)|;(?=["']| ?\w+=))*?\s"""
+_IN_COMMAND = r"""(?:[^;&|]|&(?=\w)|;(?=["']| ?\w+=))"""
 _CURL_FLAGS = r"-[#0-46aBfgGiIjJkLlMnNOpqRsSvVZ]*"  # flags without a value, which may precede another as in `-sSu`
 # These options take `NAME:PASSWORD`. Each has patterns of its own, because one command may have several of them.
 _CURL_OPTIONS = [
-    rf"\bcurl\b{_ARGUMENTS}(?:{_CURL_FLAGS}{short}|--{long}(?![\w-])=?)(?:{_GAP})?"
+    rf"(?:{_CURL_FLAGS}{short}|--{long}(?![\w-])=?)(?:{_GAP})?"
     for short, long in (("u", "user"), ("U", "proxy-user"), ("E", "(?:proxy-)?cert"))
 ]
-_IS_NAME = re.compile(rf"{_NAME}$", re.IGNORECASE)
+_CURL_LOGINS = (r"""(\\?["'])[^\s:"']*:(?P<value>(?:(?!\1).)+)\1""", rf"[^\s:]*:{_VALUE}")
+_HEADER_VALUE = rf":(?:{_GAP})?(?:(?:basic|bearer|token){_GAP})?{_VALUE}"
+_IS_NAME = re.compile(rf"{_NAME}{_NUMBERED}$", re.IGNORECASE)
+_IS_NAME_WITH_SUFFIX = re.compile(rf"{_NAME}{_SUFFIX}$", re.IGNORECASE)
 _IS_OPTION = re.compile(r"pass(?:w|=)|token|secret|key|credential|://[^/]*@", re.IGNORECASE)
+
+
+def _or_skip(start: str, rest: str, skipped: str) -> str:
+    """Match `start` and `rest`, or else `start` and `skipped`, in which no later match of the pattern could begin."""
+    return f"{start}(?:{rest}|{skipped})"
+
+
+def _in_command(program: str, option: str) -> str:
+    """Match an option among the arguments of a program."""
+    return _or_skip(program, rf"{_IN_COMMAND}*?\s{option}", f"{_IN_COMMAND}*+")
+
+
 # The ways in which commands, URLs and headers carry a credential. In each pattern, the group `value` is the credential.
 _NOTATIONS = (
-    r"//[^\s/:@]*:(?P<value>[^\s/]+|(?!\d+/)[^\s@]+)@",  # the password of a URL
+    _or_skip(r"//[^\s/:@]*:", r"(?P<value>[^\s/]+|(?!\d+/)[^\s@]+)@", r"(?!\d+/)[^\s@]*+"),  # the password of a URL
     r"https?://(?P<value>[^\s/:@]+)@",  # a token in place of the user
     r"(?<![\w.-])[\w.-]+:(?P<value>\S{1,256})@(?:tcp[46]?|unix)\(",  # an address of Go's MySQL driver
-    rf"(?i){_NAME}=(?:{_CONTINUATION}[ \t]*)?{_VALUE}",
-    rf"(?i)(?<![\w-])-[\w.-]*{_NAME}{_GAP}(?!-){_VALUE}",
+    rf"(?i){_NAME}{_NUMBERED}=(?:{_CONTINUATION}[ \t]*)?{_VALUE}",
+    rf"(?i){_NAME}{_SUFFIX}={_LOOKS_SECRET}{_VALUE}",
+    _or_skip(r"(?i)(?<![\w-])-", rf"[\w.-]*{_NAME}{_GAP}(?!-){_VALUE}", r"[\w.-]*+"),
     rf"""(?i){_NAME}\\?["']\s*:\s*(?P<value>{_QUOTED}|\d+)""",
-    rf"(?i)(?:authorization|\bx-[\w-]*{_NAME}):(?:{_GAP})?(?:(?:basic|bearer|token){_GAP})?{_VALUE}",
-    rf"\b(?:mysql|mariadb){_ARGUMENTS}-p{_VALUE}",
-    rf"\b(?:redis|valkey)-cli\b{_ARGUMENTS}-a{_GAP}{_VALUE}",
-    *(rf"""{option}(\\?["'])[^\s:"']*:(?P<value>(?:(?!\1).)+)\1""" for option in _CURL_OPTIONS),
-    *(rf"{option}[^\s:]*:{_VALUE}" for option in _CURL_OPTIONS),
+    rf"(?i)authorization{_HEADER_VALUE}",
+    _or_skip(r"(?i)\bx-", rf"[\w-]*{_NAME}{_HEADER_VALUE}", r"[\w-]*+"),
+    _in_command(r"\b(?:mysql|mariadb)", rf"-p{_VALUE}"),
+    _in_command(r"\b(?:redis|valkey)-cli\b", rf"-a{_GAP}{_VALUE}"),
+    *(_in_command(r"\bcurl\b", option + login) for option in _CURL_OPTIONS for login in _CURL_LOGINS),
 )
 # Lines of a configuration file. They also match sentences, such as `failed to fetch token: timeout`.
 _SETTINGS = (
@@ -77,7 +102,7 @@ def find_in_text(text: str) -> Iterator[re.Match[str]]:
         return
     for notation in _compile(_NOTATIONS + _SETTINGS):
         for match in notation.finditer(text):
-            if not _REFERENCE.fullmatch(_shortest_value(match)):
+            if match["value"] is not None and not _REFERENCE.fullmatch(_shortest_value(match)):
                 yield match
 
 
@@ -95,7 +120,9 @@ def find_in_error(text: str, known_credentials: Collection[str]) -> Iterator[re.
 
 
 def is_credential_pair(name: str, value: str) -> bool:
-    return bool(value and _IS_NAME.search(name)) and not _REFERENCE.fullmatch(value)
+    if not value or _REFERENCE.fullmatch(value):
+        return False
+    return bool(_IS_NAME.search(name) or (_IS_NAME_WITH_SUFFIX.search(name) and re.match(_LOOKS_SECRET, value)))
 
 
 def find_in_pairs(pairs: Mapping[str, Any]) -> Iterator[str]:
