@@ -49,7 +49,7 @@ def read_registry_login(image: str, environment: Mapping[str, str]) -> Login:
             credentials = _run_helper(helper, server, environment)
         except _HelperFailed as error:
             problem = f"docker-credential-{helper} failed: {error}"
-    if credentials is None and isinstance(logins, dict):
+    elif isinstance(logins, dict):
         by_host = {_host_of(key): entry for key, entry in logins.items()}
         credentials = _read_login(logins.get(server, by_host.get(server)))
     if credentials is None:

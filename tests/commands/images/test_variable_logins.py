@@ -20,8 +20,9 @@ def auths(logins: dict[str, str]) -> str:
     return json.dumps({"auths": entries})
 
 
-def user_for(image: str, shell: dict[str, str]) -> str:
-    return json.loads(base64.urlsafe_b64decode(read_registry_login(image, shell).header))["username"]
+def user_for(image: str, shell: dict[str, str]) -> str | None:
+    header = read_registry_login(image, shell).header
+    return json.loads(base64.urlsafe_b64decode(header))["username"] if header else None
 
 
 def test_the_variable_overrides_the_settings_only_for_its_registries(tmp_path: Path) -> None:
@@ -113,6 +114,8 @@ FILE_LOGIN = {"auths": {"a.io": {"username": "file", "password": "x"}}}
         ({**FILE_LOGIN, "credsStore": "store", "credHelpers": {"a.io": "own"}}, "own"),
         ({**FILE_LOGIN, "credsStore": "store", "credHelpers": {"b.io": "own"}}, "store"),
         ({**FILE_LOGIN, "credsStore": "store", "credHelpers": {"a.io": ""}}, "file"),
+        ({**FILE_LOGIN, "credsStore": "empty"}, None),
+        ({**FILE_LOGIN, "credsStore": "missing"}, None),
         ({}, "default"),
     ],
 )
@@ -122,6 +125,8 @@ def test_the_login_is_the_one_that_the_docker_command_would_use(tmp_path: Path, 
         helper = tmp_path / f"docker-credential-{name}"
         helper.write_text(f"#!/bin/sh\necho '{json.dumps({'Username': user, 'Secret': 'x'})}'\n")
         helper.chmod(0o700)
+    (tmp_path / "docker-credential-empty").write_text("#!/bin/sh\necho credentials not found; exit 1\n")
+    (tmp_path / "docker-credential-empty").chmod(0o700)
     assert user_for("a.io/app", {"DOCKER_CONFIG": str(tmp_path), "PATH": str(tmp_path)}) == expected
 
 
