@@ -12,12 +12,13 @@ import os
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from fnmatch import fnmatchcase
-from itertools import islice
+from itertools import islice, repeat
 from pathlib import Path
 
 from msgspec import Struct
 
 from swarmtui.engine.labels import normalize_target
+from swarmtui.util import file_status
 
 # The paths in a container at which databases usually keep their data
 MOUNT_TARGET_PATTERNS = (
@@ -43,8 +44,9 @@ DATABASE_FILE_PATTERNS = (
     "*.mdb",  # LMDB
     "*.sqlite",
     "*.sqlite3",
-    "*.db",
 )
+SQLITE_SUFFIX = ".db"  # Other files have it too, such as the Thumbs.db of Windows.
+SQLITE_HEADER = b"SQLite format 3\0"
 NAMES_MAX = 10_000  # the most names that are compared in one volume or directory
 
 
@@ -73,8 +75,20 @@ def find_database_sign(mount_points: Iterable[MountPoint], directory: Path | Non
     return f"it has the file {file_name}" if file_name else ""
 
 
-def is_database_file(name: str) -> bool:
+def is_database_file(directory: Path, name: str) -> bool:
+    if name.endswith(SQLITE_SUFFIX):
+        return _may_be_sqlite(directory / name)
     return _matches(name, DATABASE_FILE_PATTERNS)
+
+
+def _may_be_sqlite(path: Path) -> bool:
+    try:
+        if not file_status.is_file(path):
+            return False
+        with path.open("rb") as file:
+            return SQLITE_HEADER.startswith(file.read(len(SQLITE_HEADER)))  # A new database is empty.
+    except OSError:
+        return True
 
 
 def marks_database_directory(name: str) -> bool:
@@ -84,18 +98,19 @@ def marks_database_directory(name: str) -> bool:
 
 def _database_files(directory: Path) -> Iterator[str]:
     """Yield the names of the files that suggest a database, in the directory and its immediate subdirectories."""
-    names = islice(_list_names(directory), NAMES_MAX)
-    return (name for name in names if is_database_file(name) or marks_database_directory(name))
+    for parent, name in islice(_list_names(directory), NAMES_MAX):
+        if is_database_file(parent, name) or marks_database_directory(name):
+            yield name
 
 
-def _list_names(directory: Path) -> Iterator[str]:
-    """Yield the names in the directory, and then those in each of its subdirectories. Skip what cannot be read."""
+def _list_names(directory: Path) -> Iterator[tuple[Path, str]]:
+    """Yield each name with its parent: in the directory, and then in its subdirectories. Skip what cannot be read."""
     with suppress(OSError):
         names = os.listdir(directory)
-        yield from names
+        yield from zip(repeat(directory), names, strict=False)
         for name in names:
             with suppress(OSError):  # it is a file, or another user's
-                yield from os.listdir(directory / name)
+                yield from zip(repeat(directory / name), os.listdir(directory / name), strict=False)
 
 
 def _matches(text: str, patterns: Iterable[str]) -> bool:

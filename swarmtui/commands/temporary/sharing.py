@@ -14,7 +14,6 @@ from swarmtui.commands.temporary.databases import reachable_databases
 from swarmtui.commands.temporary.old_port_holders import unguarded_listener
 from swarmtui.commands.temporary.redis import spared_redis_files
 from swarmtui.objects.file_labels import reads_dot_env
-from swarmtui.objects.image_label import with_container
 from swarmtui.objects.moved_ports.table import settings_with_local_ports
 from swarmtui.project.cluster_file import ClusterFile
 
@@ -91,17 +90,10 @@ def _reasons_to_use_ports(plan: TemporaryPlan) -> dict[int, str]:
 
 
 def is_likely_used(port: int, plan: TemporaryPlan) -> bool:
-    """Whether a task may well connect to the port. Only browsers call `web`, unless the project says otherwise."""
+    """Whether a task may well connect to the port. Only browsers call `web`, unless a service depends on it.
+
+    A setting that has the address of `web` does not count, because it gets the new port.
+    """
     if plan.replaced_ports.get(port, plan.unstarted_ports.get(port)) != WEB:
         return True
-    services = plan.file_with_old_ports.services.values()
-    if dependents_of(WEB, services):
-        return True
-    for spec in services:
-        inherited = plan.dot_env if reads_dot_env(spec) else {}
-        container = spec.task_template.container_spec
-        # An address in the command of `web` is the one on which it listens.
-        caller = with_container(spec, attrs.evolve(container, args=())) if spec.name == WEB else spec
-        if any(found == port for found, _ in settings_with_local_ports(caller, inherited, with_health_check=False)):
-            return True
-    return False
+    return bool(dependents_of(WEB, plan.file_with_old_ports.services.values()))

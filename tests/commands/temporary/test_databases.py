@@ -39,3 +39,11 @@ def test_a_container_reaches_only_what_it_mounts_for_writing(tmp_path: Path) -> 
     create(tmp_path, "pg/PG_VERSION", "app.db", "seeds/seed.db", "unmounted.db")
     file = read("services: {db: {image: x, volumes: ['./pg:/data', './app.db:/app.db', './seeds:/seeds:ro']}}")
     assert reachable_databases(file, tmp_path, ()) == ["app.db", "pg"]
+
+
+@pytest.mark.parametrize(
+    ("content", "expected"), [(b"SQLite format 3\0pages", ["app.db"]), (b"", ["app.db"]), (b"\xd0\xcf\x11\xe0", [])]
+)
+def test_a_db_file_counts_only_if_it_may_be_sqlites(tmp_path: Path, content: bytes, expected: list[str]) -> None:
+    (tmp_path / "app.db").write_bytes(content)
+    assert reachable_databases(read("services: {web: {command: serve}}"), tmp_path, ()) == expected
