@@ -4,6 +4,8 @@ from pathlib import Path
 
 from msgspec import Struct
 
+from swarmtui.datadir.host_info import is_same_directory
+
 AIRPLAY = "AirPlay Receiver; turn it off in System Settings or use another port (for a Procfile, set PORT)"
 
 
@@ -21,6 +23,10 @@ class PortHolder(Struct, frozen=True):
     @property
     def is_known(self) -> bool:
         return self != UNKNOWN_HOLDER
+
+    def belongs_to(self, cluster: Path) -> bool:
+        """Whether it is the host or a task of the cluster in this `.swarmtui/`."""
+        return self.cluster is not None and is_same_directory(self.cluster, cluster)
 
     def describe(self, *, is_brief: bool = False, own_cluster: Path | None = None) -> str:
         """Complete the sentence "port 5432 is taken by". A brief description fits into a task's row.

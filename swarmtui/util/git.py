@@ -17,8 +17,20 @@ def place_in_repository(directory: Path) -> str:
 
     It consists of the repository's first commit and the directory's path within the repository.
     """
-    first_commit = _run_git(directory, "rev-list", "--max-parents=0", "--first-parent", "HEAD").strip()
+    first_commit = _first_commit(directory)
     return first_commit and f"{first_commit}:{_run_git(directory, 'rev-parse', '--show-prefix').strip()}"
+
+
+def are_in_other_repositories(first: Path, second: Path) -> bool:
+    """Whether Git proves that the directories share no history. A shallow clone lacks its first commit."""
+    commits = {_first_commit(first), _first_commit(second)}
+    if "" in commits or len(commits) == 1:
+        return False
+    return all(_run_git(path, "rev-parse", "--is-shallow-repository").strip() == "false" for path in (first, second))
+
+
+def _first_commit(directory: Path) -> str:
+    return _run_git(directory, "rev-list", "--max-parents=0", "--first-parent", "HEAD").strip()
 
 
 def linked_worktree_around(directory: Path) -> Path | None:

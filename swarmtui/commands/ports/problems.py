@@ -25,6 +25,17 @@ class PortProblem(Struct, frozen=True):
         return f"{self.cause}; {self.remedy}"
 
 
+def join_problems(problems: Iterable[PortProblem], last_step: str) -> PortProblem:
+    """Return one line for each remedy, with its first cause. A remedy that ends with `last_step` comes last."""
+    by_remedy: dict[str, PortProblem] = {}
+    for problem in problems:
+        by_remedy.setdefault(problem.remedy, problem)
+    if any(remedy != last_step and remedy.endswith(last_step) for remedy in by_remedy):
+        by_remedy.pop(last_step, None)
+    *earlier, last = sorted(by_remedy.values(), key=lambda problem: problem.remedy.endswith(last_step))
+    return PortProblem("\n".join([*map(str, earlier), last.cause]), last.remedy)
+
+
 def missing_env_file(context: Context, project: LoadedProject) -> PortProblem | None:
     """Git copies no ignored file into a worktree, and without `.env` its programs fall back on their default ports."""
     env_file = project.env_file

@@ -3,10 +3,10 @@
 Nothing is changed. The user asks for that server with `--no-deps`, or by scaling its service to 0 (`own_ports`).
 """
 
-from collections.abc import AsyncGenerator, Collection, Mapping
-from contextlib import aclosing
+from collections.abc import Collection, Mapping
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.loaded_project import LoadedProject
@@ -15,7 +15,7 @@ from swarmtui.commands.ports.guarded import refuses_our_tasks
 from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
 from swarmtui.commands.ports.moved.missing_addresses import find_callers_without_address
 from swarmtui.commands.ports.own_ports import all_services, find_scaled_to_zero
-from swarmtui.commands.ports.problems import PortProblem, describe_dependents, missing_env_file
+from swarmtui.commands.ports.problems import PortProblem, describe_dependents, join_problems, missing_env_file
 from swarmtui.commands.ports.taken.bound import find_taken_bound_ports
 from swarmtui.commands.ports.taken.by_cluster import (
     find_other_cluster,
@@ -26,9 +26,9 @@ from swarmtui.commands.ports.taken.by_cluster import (
 from swarmtui.commands.ports.taken.other_checkouts import SharedPort, find_checkout_holders, find_shared_ports
 from swarmtui.commands.ports.taken.port import dependencies_among
 from swarmtui.commands.ports.unserved_calls import find_unserved_call
-from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.health.port_advice import add_variable_advice
 from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port
+from swarmtui.objects.moved_ports.address_text import USUAL_PORTS
 from swarmtui.objects.port_waits import called_dependencies, index_by_name
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import PortConfig, ServiceSpec, replicas_of
@@ -52,6 +52,10 @@ class Start(Struct, frozen=True, kw_only=True):
         return [*with_tasks, self.one_off] if self.one_off else with_tasks
 
     @property
+    def process_names(self) -> list[str]:
+        return [spec.name for spec in self.callers if not spec.task_template.is_container]
+
+    @property
     def free_ports_advice(self) -> str:
         return free_ports_advice(is_running=self.is_running, typed=self.options.typed)
 
@@ -65,34 +69,37 @@ class _Evidence(Struct, frozen=True):
 
 
 async def find_port_problem(context: Context, start: Start) -> PortProblem | None:
-    """Return the first reason to refuse the command, if there is one."""
+    """Return every reason to refuse the command, also those that it would meet after the advised --free-ports."""
     if problem := find_unserved_call(context, start.project, start.callers):
         return problem
-    scaled_to_zero = None
-    async with aclosing(_find_evidence(context, start)) as found:
-        async for evidence in found:
-            if scaled_to_zero is None:  # asking the cluster takes time, and most commands find no evidence
-                scaled_to_zero = await find_scaled_to_zero(context, start.options, start.project)
-            if evidence.service not in scaled_to_zero:
-                lack = missing_env_file(context, start.project) if evidence.may_lack_variables else None
-                return lack or evidence.problem
-    return None
+    found = await _find_evidence(context, start)
+    if not found:
+        return None
+    if not start.moves_ports and any(start.free_ports_advice in evidence.problem.remedy for evidence in found):
+        found += await _find_evidence(context, replace(start, moves_ports=True))
+    problems = [evidence.problem for evidence in found]
+    if any(evidence.may_lack_variables for evidence in found) and (lack := missing_env_file(context, start.project)):
+        problems = [lack, *(evidence.problem for evidence in found if not evidence.may_lack_variables)]
+    return join_problems(problems, last_step=start.free_ports_advice)
 
 
-async def _find_evidence(context: Context, start: Start) -> AsyncGenerator[_Evidence]:
+async def _find_evidence(context: Context, start: Start) -> list[_Evidence]:
     finders = [_unmovable_ports, _dependencies_of_other_clusters]
     if start.project.selection is not None:  # a temporary cluster has its own checks
         finders.append(_shared_networks)
         if not start.options.no_deps:
-            finders += [_shared_settings, _bound_dependencies, _callers_of_old_ports, _ports_without_env_file]
-    for find in finders:
-        for evidence in await find(context, start):
-            yield evidence
+            finders += [_shared_settings, _bound_dependencies, _callers_of_old_ports]
+            finders += [_default_ports_of_other_checkouts, _ports_of_other_checkouts]
+    found = [*await find(context, start) for find in finders]
+    if not found:
+        return []  # Asking the cluster takes time, and most commands find no evidence.
+    scaled_to_zero = await find_scaled_to_zero(context, start.options, start.project)
+    return [evidence for evidence in found if evidence.service not in scaled_to_zero]
 
 
 async def _unmovable_ports(context: Context, start: Start) -> list[_Evidence]:
     """On a running cluster only another cluster counts, because the user may be running the service by hand."""
-    if start.project.ports is None:
+    if not start.moves_ports:
         return []
     machine = context.machine
     found = []
@@ -211,7 +218,7 @@ async def _callers_of_old_ports(context: Context, start: Start) -> list[_Evidenc
         if not callers or not await context.machine.is_port_open(port):
             continue
         holder = context.machine.find_port_holder(port)
-        if holder.cluster is not None and is_same_directory(holder.cluster, project.directory):
+        if holder.belongs_to(project.directory):
             continue
         cause = f"{holder} holds the old port {port} of {name}, and {_lack_address(callers)}"
         if not refuses_our_tasks(context, holder) or missing_env_file(context, project):
@@ -220,13 +227,36 @@ async def _callers_of_old_ports(context: Context, start: Start) -> list[_Evidenc
     return found
 
 
-async def _ports_without_env_file(context: Context, start: Start) -> list[_Evidence]:
-    """A service would fail on its port. After --free-ports alone, its callers would still lack their addresses."""
-    lack = None if start.moves_ports else missing_env_file(context, start.project)
-    if lack is None:
+async def _default_ports_of_other_checkouts(context: Context, start: Start) -> list[_Evidence]:
+    """A server with the same command would fail on the same port, and its callers would use the other checkout's."""
+    services = {spec.name: spec for spec in all_services(start.project)}
+    ports = set(USUAL_PORTS.values()) - declared_ports(services.values()).keys() - _old_ports(start).keys()
+    found = []
+    for port, holder in (await find_checkout_holders(context, start.project, ports)).items():
+        spec = services.get(holder.bound_by)
+        callers = [name for name in start.process_names if name != holder.bound_by]
+        if spec is not None and spec.task_template.container_spec.args == holder.command and callers:
+            cause = f"{spec.name} of the other checkout in {holder.checkout} has port {port}"
+            remedy = f"have {spec.name} listen on $PORT, and give that port to its callers in .env"
+            found.append(_Evidence(spec.name, PortProblem(f"{cause}, so {join_names(callers)} may use it", remedy)))
+    return found
+
+
+async def _ports_of_other_checkouts(context: Context, start: Start) -> list[_Evidence]:
+    """A process may have the address in its code, or use a library's default."""
+    if start.moves_ports or start.project.file is None or not start.process_names:
         return []
-    ports = declared_ports(start.services.values())
-    return [_Evidence(ports[port], lack) for port in await find_checkout_holders(context, start.project, ports)]
+    disabled = start.project.file.disabled_services
+    ports = declared_ports(spec for spec in all_services(start.project) if spec.name not in disabled)
+    lack = missing_env_file(context, start.project)
+    found = []
+    for port, holder in (await find_checkout_holders(context, start.project, ports)).items():
+        cause = f"the other checkout in {holder.checkout} has port {port} of {ports[port]}"
+        problem = PortProblem(f"{cause}, so this one's processes may use its servers", start.free_ports_advice)
+        found.append(_Evidence(ports[port], problem))
+        if lack is not None:
+            found.append(_Evidence(ports[port], lack, may_lack_variables=True))
+    return found
 
 
 def _old_ports(start: Start) -> dict[int, str]:

@@ -47,6 +47,7 @@ from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
 from swarmtui.platforms.containers import container_of_process
 from swarmtui.platforms.processes import pid_and_ancestors, read_process, read_variable
 from swarmtui.platforms.task_labels import label_belongs_to, label_for, read_label, read_mark
+from swarmtui.util.git import are_in_other_repositories
 from swarmtui.util.threads import run_in_thread
 
 REPORT_INTERVAL_S = 60.0  # between events about the same port and cluster, because a refused client keeps retrying
@@ -153,6 +154,9 @@ class PortGuard:
         self._root = temporary_root()
         self._watchers_root = watchers_root()
         self._recent_pids: list[int] = []  # the pids of the latest callers, which are searched first
+        self._is_unrelated: dict[
+            Path, bool
+        ] = {}  # for the `.swarmtui/` of each other project that has one of our ports
         self._reported_at: dict[tuple[int, str], float] = {}
 
     async def admits(self, client: trio.SocketStream, port: int, *, is_from_container: bool = False) -> bool:
@@ -161,7 +165,7 @@ class PortGuard:
         # A temporary cluster refuses nobody, or tests that run in parallel would affect each other.
         if not clusters or any(cluster.id == self._cluster_id for cluster in clusters):
             clusters = []
-        watchers = self._find_other_checkouts(port)
+        watchers = await self._find_other_checkouts(port)
         if not clusters and not watchers:
             return True
         origin = await self._find_origin(client, is_from_container)
@@ -188,14 +192,19 @@ class PortGuard:
                 record_use(cluster.directory, port, is_task=False)
         return True
 
-    def _find_other_checkouts(self, port: int) -> dict[str, Path]:
-        """Return the `.swarmtui/` of each other project that has this port too, by its watcher's name."""
+    async def _find_other_checkouts(self, port: int) -> dict[str, Path]:
+        """Return the `.swarmtui/` of each other checkout that has this port too, by its watcher's name."""
         if self._directory is None:
             return {}
         checkouts = {}
         for watcher in find_watchers(self._watchers_root, port, self._cluster_id):
             directory = watcher_directory(self._watchers_root, watcher)
-            if directory is not None and not is_same_directory(directory, self._directory):
+            if directory is None or is_same_directory(directory, self._directory):
+                continue
+            if directory not in self._is_unrelated:
+                is_unrelated = await run_in_thread(are_in_other_repositories, self._project, directory.parent)
+                self._is_unrelated[directory] = is_unrelated
+            if not self._is_unrelated[directory]:
                 checkouts[watcher] = directory
         return checkouts
 

@@ -6,7 +6,6 @@ from pathlib import Path
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.ports.taken.port import TakenPort
-from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port
 from swarmtui.objects.specs import PortConfig, ServiceSpec
@@ -19,7 +18,7 @@ async def find_other_cluster(context: Context, port: int, directory: Path) -> Po
     if not await context.machine.is_port_open(port):
         return None
     holder = context.machine.find_port_holder(port)
-    return None if holder.cluster is None or is_same_directory(holder.cluster, directory) else holder
+    return None if holder.cluster is None or holder.belongs_to(directory) else holder
 
 
 async def find_taken_by_clusters(context: Context, services: Iterable[ServiceSpec], directory: Path) -> list[TakenPort]:

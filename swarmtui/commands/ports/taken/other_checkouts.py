@@ -28,6 +28,7 @@ class OtherCheckout(Struct, frozen=True):
 
     checkout: Path
     bound_by: str = ""  # its service whose program listens there itself, if it is not forwarded
+    command: tuple[str, ...] = ()  # of that program
 
 
 class SharedPort(Struct, frozen=True):
@@ -96,6 +97,8 @@ async def _find_holders(
     context: Context, base: Path, others: Sequence[Path], ports: Collection[int]
 ) -> Mapping[int, OtherCheckout]:
     """Return the ports that a checkout of the project in `base` holds. `others` are the running `.swarmtui/`."""
+    if not others:
+        return {}
     machine = context.machine
     clusters_at = {port: machine.find_port_holder(port).cluster for port in ports if await machine.is_port_open(port)}
     place = place_in_repository(base) if clusters_at else ""
@@ -109,7 +112,7 @@ async def _find_holders(
             continue
         tasks = await _running_tasks(context, directory)
         for port in held_ports:
-            holders[port] = OtherCheckout(directory.parent, _service_that_binds(port, tasks))
+            holders[port] = _describe_holder(directory.parent, port, tasks)
         for port in _published_by_engine(tasks).intersection(unknown_ports):
             holders[port] = OtherCheckout(directory.parent)
     return holders
@@ -122,9 +125,12 @@ async def _running_tasks(context: Context, directory: Path) -> list[Task]:
     return []
 
 
-def _service_that_binds(port: int, tasks: Sequence[Task]) -> str:
-    processes = {task.status.pid: task.service_name for task in tasks if not task.spec.is_container}
-    return processes.get(find_holding_task(port, processes), "")
+def _describe_holder(checkout: Path, port: int, tasks: Sequence[Task]) -> OtherCheckout:
+    processes = {task.status.pid: task for task in tasks if not task.spec.is_container}
+    task = processes.get(find_holding_task(port, processes))
+    if task is None:
+        return OtherCheckout(checkout)
+    return OtherCheckout(checkout, task.service_name, task.spec.container_spec.args)
 
 
 def _published_by_engine(tasks: Sequence[Task]) -> set[int]:

@@ -44,6 +44,13 @@ while True:
     except OSError:
         time.sleep(0.1)
 """
+CALLER = """
+import os, socket
+with socket.create_connection(("127.0.0.1", {port})) as db:
+    db.sendall(os.path.basename(os.getcwd()).encode() + b"\\n")
+    db.shutdown(socket.SHUT_WR)
+    db.recv(1)
+"""
 WRITE = ("python", "-S", "write.py")
 Worktree = Callable[[str], RealCluster]
 
@@ -155,7 +162,9 @@ def test_a_worktree_gets_its_own_database_by_following_the_refusals(checkout: Wo
     assert not RealCluster(main.directory / "e2e").run("port", "db", str(port)).stderr
 
     assert "lacks the .env" in nested.run("up", "-d", "--free-ports", expect=1).stderr
-    follow(nested, nested.run("up", "-d", expect=1).stderr)
+    copy_env, *_, free_ports = nested.run("up", "-d", expect=1).stderr.splitlines()
+    assert free_ports.endswith("swarmtui up --free-ports -d"), "one refusal has every step"
+    follow(nested, copy_env)
     assert "--free-ports migrate" in nested.run("run", "migrate", expect=1).stderr
     for words in (("run", "docs", "true"), ("up", "-d", "docs")):
         refusal = nested.run(*words, expect=1).stderr
@@ -181,8 +190,42 @@ def test_a_missing_env_file_is_named_only_if_another_checkout_holds_a_port(check
     second.run("up", "-d")
     second.run("down")
     main.run("up", "-d")
-    assert second.run("up", "-d", expect=1).stderr.endswith("copy it with: cp ../shop/.env .env\n")
+    assert "copy it with: cp ../shop/.env .env\n" in second.run("up", "-d", expect=1).stderr
     second.run("up", "-d", "--free-ports")
+
+
+def test_a_process_with_an_address_in_its_code_is_refused_beside_another_checkout(
+    checkout: Worktree, port: int
+) -> None:
+    main = checkout("shop")
+    (main.directory / ".env").write_text(f"PORT={port}\n")
+    (main.directory / "Procfile").write_text(f"db: {PYTHON} -S db.py\nworker: sleep 300\n")
+    second = checkout("second")
+    main.run("up", "-d")
+    for words in (("up", "-d"), ("run", "worker", "true")):
+        assert "--free-ports" in second.run(*words, expect=1).stderr
+    assert not second.data.exists()
+    second.run("run", "--no-deps", "worker", "true")
+    second.run("up", "-d", "--scale", "db=0")
+
+
+def test_only_a_checkout_of_the_same_repository_is_turned_away(checkout: Worktree, port: int) -> None:
+    main = checkout("shop")
+    write_compose_file(main, f"{port}:auto")
+    (main.directory / "call.py").write_text(CALLER.format(port=port))
+    worktree = checkout("second")
+    unrelated = RealCluster(shutil.copytree(worktree.directory, main.directory.with_name("blog")))
+    (unrelated.directory / ".git").unlink()
+    git(unrelated.directory, "init")
+    git(unrelated.directory, "commit", "--allow-empty", "-m", "another project")
+    unrelated.environment = main.environment
+    main.run("up", "-d", "db")
+    try:
+        for caller in (worktree, unrelated):
+            caller.run("run", "--free-ports", "docs", "python", "-S", "call.py", expect=None)
+    finally:
+        ended(unrelated)
+    assert rows(main) == ["blog"]
 
 
 def test_the_other_checkouts_database_can_be_asked_for(checkout: Worktree, port: int) -> None:
