@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from swarmtui.objects.moved_ports.table import MovedPort, with_new_addresses
 from swarmtui.objects.programs import main_program
 from swarmtui.objects.service_calls import PRIVATE_HOST, CallKind, find_unsafe_call, is_private
 from swarmtui.project.hosts_file import is_loopback_name
@@ -20,16 +21,16 @@ OTHERS = {
 }
 
 
-def rewritten(variables, directory="/shop", mapped=(), command="serve", **others):
-    services = {**OTHERS, **others, "web": {"command": command, "environment": variables}}
-    file = project(json.dumps({"services": services}))
-    return with_process_addresses(file.services, Path(directory), mapped.__contains__)
+def rewritten(variables, directory="/shop", mapped=(), command="serve", dot_env={}, needs=(), **others):  # noqa: B006
+    web = {"command": command, "environment": variables, "depends_on": needs}
+    file = project(json.dumps({"services": {**OTHERS, **others, "web": web}}))
+    return with_process_addresses(file.services, Path(directory), dot_env, mapped.__contains__)
 
 
 def private_addresses(services):
     """Name each added port as `db_5432`."""
     return {
-        f"{name}_{port.target_port}": f"{PRIVATE_HOST}:{port.published_port}"
+        f"{name}_{port.target_port}": f"127.0.0.1:{port.published_port}"
         for name, spec in services.items()
         for port in spec.endpoint_spec.ports
         if is_private(port)
@@ -84,8 +85,73 @@ def test_a_host_and_its_port_change_together_and_so_does_the_command():
     services = rewritten({"DB_HOST": "db", "DB_PORT": 5432}, command="serve --cache redis://cache:6379/0")
     program = main_program(container_of(services))
     addresses = private_addresses(services)
-    assert "{DB_HOST}:{DB_PORT}".format(**program.variables) == addresses["db_5432"]
+    assert program.variables == {"DB_HOST": PRIVATE_HOST, "DB_PORT": addresses["db_5432"].partition(":")[2]}
     assert f"redis://{addresses['cache_6379']}/0" in " ".join(program.words)
+
+
+PAIR = {"DB_HOST": "db", "DB_PORT": "5432"}
+URL = {"DB": "postgres://db/shop"}
+
+
+@pytest.mark.parametrize(
+    ("ports", "variables", "expected"),
+    [
+        (["5432:5432"], URL, {"DB": "postgres://127.0.0.1:5432/shop"}),
+        (["15432:5432"], URL, {"DB": "postgres://127.0.0.1:15432/shop"}),
+        (["127.0.0.1:15432:5432"], URL, {"DB": "postgres://127.0.0.1:15432/shop"}),
+        (["5432:5432"], PAIR, {"DB_HOST": "127.0.0.1", "DB_PORT": "5432"}),
+        (["15432:5432"], PAIR, {"DB_HOST": PRIVATE_HOST, "DB_PORT": "15432"}),
+        (["15432:5432/udp"], PAIR, {"DB_HOST": "127.0.0.1", "DB_PORT": "15432"}),
+        (["15432:5432"], {"DSN": "host=db port=5432 user=db"}, {"DSN": "host=127.0.0.1 port=15432 user=db"}),
+        (["15432:5432"], {"DSN": "Server=db;Port=5432;Uid=db"}, {"DSN": "Server=127.0.0.1;Port=15432;Uid=db"}),
+        (["15432:5432"], {"DB": "postgres://shop-db/shop"}, {"DB": "postgres://127.0.0.1:15432/shop"}),
+        (["15432:5432"], {"DB": "postgres://alias/shop"}, {"DB": "postgres://127.0.0.1:15432/shop"}),
+    ],
+)
+@pytest.mark.parametrize("is_in_dot_env", [False, True])
+def test_a_published_port_is_used_and_leaves_the_container_as_it_is(ports, variables, expected, is_in_dot_env):
+    db = {"image": "x", "ports": ports, "container_name": "shop-db", "networks": {"default": {"aliases": ["alias"]}}}
+    services = rewritten({}, dot_env=variables, db=db) if is_in_dot_env else rewritten(variables, db=db)
+    assert main_program(container_of(services)).variables == expected
+    assert services["db"] == rewritten({}, db=db)["db"]
+
+
+@pytest.mark.parametrize(("ports", "variables"), [(["5432"], URL), (["0.0.0.0:15432:5432"], PAIR)])
+def test_a_port_that_would_not_serve_gets_a_private_one_beside_it(ports, variables):
+    assert set(private_addresses(rewritten(variables, db={"image": "x", "ports": ports}))) == {"db_5432"}
+
+
+def test_dot_env_gives_a_port_only_to_a_dependency_and_never_overrides_the_file():
+    dot_env = {**URL, "OTHER": "value"}
+    assert rewritten({}, dot_env=dot_env) == rewritten({})
+    services = rewritten({}, dot_env=dot_env, needs=["db"])
+    assert container_of(services).env == (f"DB=postgres://{private_addresses(services)['db_5432']}/shop",)
+    assert container_of(rewritten({"DB": "sqlite://"}, dot_env=dot_env, needs=["db"])).env == ("DB=sqlite://",)
+
+
+@pytest.mark.parametrize("published", [5432, 15432])
+def test_a_name_of_the_hosts_file_stays_and_gets_this_clusters_port(published):
+    services = rewritten({**URL, **PAIR}, mapped=["db"], db={"image": "x", "ports": [f"{published}:5432"]})
+    expected = {"DB": f"postgres://db:{published}/shop", "DB_HOST": "db", "DB_PORT": str(published)}
+    assert main_program(container_of(services)).variables == expected
+
+
+def test_a_udp_port_of_a_process_is_at_its_own_number():
+    services = rewritten(PAIR, db={"command": "statsd", "ports": ["5432:5432/udp"]})
+    assert main_program(container_of(services)).variables == {"DB_HOST": "127.0.0.1", "DB_PORT": "5432"}
+
+
+def test_a_host_leaves_127_0_0_1_when_its_port_moves_later():
+    web = rewritten(PAIR, db={"image": "x", "ports": ["5432:5432"]})["web"]
+    moved = with_new_addresses(web, [MovedPort("db", 5432, 14000, is_container=True)], {})
+    assert moved.task_template.container_spec.env == (f"DB_HOST={PRIVATE_HOST}", "DB_PORT=14000")
+
+
+@pytest.mark.parametrize("command", ["serve --port $$PORT", ["serve", "--port", "$${PORT}"], "serve --port $PORT"])
+def test_a_moved_service_gets_its_port_also_in_the_form_that_compose_accepts_quietly(command):
+    web = {"image": "app", "ports": ["8000:8000"], "x-swarmtui": {"command": command}}
+    services = project(json.dumps({"services": {"web": web}})).services
+    assert container_of(services).args == ("serve", "--port", "{{.Task.Port}}")
 
 
 def test_a_container_keeps_its_addresses():
@@ -111,9 +177,13 @@ def test_a_called_container_becomes_an_optional_dependency_unless_that_makes_a_c
 @pytest.mark.parametrize(
     ("variables", "more", "listening", "expected"),
     [
-        ({"DB_HOST": "db"}, {}, (), (CallKind.NO_PORT, 5432)),
-        ({"PGHOST": "cache"}, {}, (), (CallKind.NO_PORT, 7000)),
-        ({"DB_HOST": "db"}, {"mapped": ["db"]}, (), None),
+        ({"DB_HOST": "db"}, {"needs": ["db"]}, (), (CallKind.NO_PORT, 5432)),
+        ({"DB_HOST": "db"}, {"needs": ["cache"]}, (), None),
+        ({"PGHOST": "cache"}, {"needs": ["cache"]}, (), (CallKind.NO_PORT, 7000)),
+        ({"DSN": "host=db dbname=shop"}, {"needs": ["db"]}, (), (CallKind.NO_PORT, 5432)),
+        ({"DB_HOST": "db"}, {"mapped": ["db"], "needs": ["db"]}, (), None),
+        ({}, {"dot_env": {"URL": "http://worker:9000"}}, (), None),
+        ({}, {"dot_env": {"URL": "http://worker:9000"}, "needs": ["worker"]}, (), (CallKind.UNDECLARED_PORT, 9000)),
         ({"URL": "http://worker:9000"}, {}, (), (CallKind.UNDECLARED_PORT, 9000)),
         ({"URL": "http://worker:9000"}, {"worker": {"command": "work", "ports": ["9000"]}}, (), None),
         ({"DB_HOST": "db", "DB_PORT": 5432}, {}, (5432,), (CallKind.PORT_MOVED, 5432)),

@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Iterable, Mapping
-from functools import partial
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.loaded_project import LoadedProject
@@ -16,9 +15,13 @@ OTHER_PORT_OFFSET = 10_000  # 5432 becomes 15432, as people write it
 
 
 def find_unserved_call(context: Context, project: LoadedProject, callers: Iterable[ServiceSpec]) -> PortProblem | None:
-    has_listener = partial(context.machine.has_listener_at, PRIVATE_HOST)
+    def has_other_server(port: int) -> bool:
+        if not context.machine.has_listener_at(PRIVATE_HOST, port):
+            return False
+        return not context.machine.find_port_holder(port, PRIVATE_HOST).belongs_to(project.directory)
+
     for spec in callers:
-        if call := find_unsafe_call(spec.task_template.container_spec, has_listener):
+        if call := find_unsafe_call(spec.task_template.container_spec, has_other_server):
             is_compose = any(is_yaml(path.name) for path in project.paths)
             called = project.services.get(call.service)
             ports = called.endpoint_spec.ports if called is not None else ()
@@ -40,6 +43,8 @@ def _describe_remedy(name: str, call: ServiceCall, *, is_compose: bool, is_publi
         variables = {call.setting: LOOPBACK, call.port_variable: str(other_port)}
         lines = _lines_to_add(name, call.service, f"{other_port}:{port}", variables, is_compose)
         return f"stop that server, or if {name} does read {call.port_variable}, add:\n{lines}"
+    if not call.port_variable:
+        return f"add its port there, as in: port={port}"
     port_line = f"{call.port_variable}: {port}" if is_compose else f'{call.port_variable} = "{port}"'
     ports = "" if is_published else f"{port}:{port}"
     lines = _lines_to_add(name, call.service, ports, {call.setting: LOOPBACK}, is_compose)

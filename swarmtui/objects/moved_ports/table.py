@@ -24,6 +24,7 @@ from swarmtui.objects.moved_ports.address_text import (
     with_ports_replaced_in_command,
 )
 from swarmtui.objects.programs import ProgramKind, TaskProgram, main_program, programs_of, with_programs
+from swarmtui.objects.service_calls import with_private_hosts
 from swarmtui.objects.specs import PORT_MAX, ServiceSpec, TaskSpec
 from swarmtui.objects.stacks import stack_of
 
@@ -102,7 +103,7 @@ def with_new_addresses(spec: ServiceSpec, changes: Sequence[MovedPort], inherite
             env += tuple(_variables_with_other_host(task, program, new_ports))
         return replace(program, words=words, env=env)
 
-    return with_container(spec, with_programs(task.container_spec, move))
+    return with_container(spec, with_private_hosts(with_programs(task.container_spec, move)))
 
 
 def settings_with_local_ports(

@@ -4,6 +4,7 @@ It selects the services by profile, collects the images to build, and writes out
 cluster.toml's: a service is not restarted, and the port `8000` is the one on which the program itself listens.
 """
 
+import re
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import Any
@@ -11,6 +12,7 @@ from typing import Any
 from msgspec import Struct
 
 from swarmtui.objects.compose_containers import COMPOSE_LABEL, NAME_LABEL
+from swarmtui.objects.service_calls import UDP_PORTS_LABEL
 from swarmtui.objects.states import Runtime
 from swarmtui.parsing.command_text import TASK_PORT
 from swarmtui.parsing.located import Located
@@ -33,6 +35,8 @@ from swarmtui.project.normalize.providers import is_only_provided, without_depen
 ALL_PROFILES = "*"
 
 _CONTAINER_KEYS = ("image", "build", "runtime")
+_UDP_TARGET = re.compile(r"(?:^|:)(\d+)/udp$", re.IGNORECASE)
+_ESCAPED_PORT = re.compile(r"(?<!\$)\$\$(?=PORT\b|\{PORT\})")
 _COMMANDS = ("command", "entrypoint")
 _UNSET_IF_EMPTY = ("restart", "stop_signal")
 _OLDER_INITIAL_SYNC = "x-initialsync"  # the loader has made the keys lower case
@@ -156,11 +160,22 @@ def _merge_x_swarmtui(service: Located) -> Located:
             service = service.without(*_CONTAINER_KEYS)
     ports = service.get("ports")
     later_ports = extension.get("ports")
+    if (ports or later_ports) and not is_cluster_file(service.source):
+        extension = extension.with_entries(**{key: _with_port_unescaped(extension.get(key)) for key in _COMMANDS})
     if ports is not None and later_ports is not None and isinstance(ports.value, list):
         is_container = any(key in service.table() or key in extension.table() for key in _CONTAINER_KEYS)
         kept_ports = without_replaced_ports(ports, later_ports, is_container=is_container)
         service = service.with_value({**service.table(), "ports": kept_ports})
     return merged(service.without(EXTENSION_KEY), extension, SERVICE)
+
+
+def _with_port_unescaped(command: Located | None) -> Located | None:
+    """Let `$$PORT` mean the task's port. Compose warns of an unset `$PORT`, even in a table that it ignores."""
+    if command is None or not isinstance(command.value, str | list):
+        return command
+    if isinstance(command.value, list):
+        return command.with_value([_with_port_unescaped(word) for word in command.value])
+    return command.with_value(_ESCAPED_PORT.sub("$", command.value))
 
 
 def without_empty_settings(service: Located) -> Located:
@@ -207,10 +222,21 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
     if not is_cluster_file(service.source):
         if ports := service.get("ports"):
             changed["ports"] = ports.with_value(normalize_ports(ports, f"{key}.ports", is_container, reader))
+            if not is_container:
+                changed["labels"] = _labels_with_udp_ports(service, ports)
         if "restart" not in service.table() and not (service.get("deploy") or service).get("restart_policy"):
             changed["restart"] = "no"
         return preserve_literals(service.with_entries(**changed), is_container=is_container)
     return service.with_entries(**changed)
+
+
+def _labels_with_udp_ports(process: Located, ports: Located) -> Located | None:
+    """Record the UDP ports that `normalize_ports` drops, because other processes reach it there."""
+    numbers = [*_UDP_TARGET.findall(str(port.value)) for port in as_items(ports)]
+    labels = as_table(process.get("labels") or process.with_value({}), "labels")
+    if not numbers or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
+        return None
+    return labels.with_entries(**{UDP_PORTS_LABEL: " ".join(numbers)})
 
 
 def _with_initial_sync(rule: Located) -> Located:

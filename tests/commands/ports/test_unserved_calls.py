@@ -15,7 +15,12 @@ from swarmtui.objects.service_calls import find_unsafe_call
 
 
 def write(tmp_path, variables, db={"image": "postgres"}, on_host={}):  # noqa: B006
-    web = {"image": "app", "environment": variables, "x-swarmtui": {"command": "serve", **on_host}}
+    web = {
+        "image": "app",
+        "environment": variables,
+        "depends_on": ["db"],
+        "x-swarmtui": {"command": "serve", **on_host},
+    }
     (tmp_path / "compose.yaml").write_text(json.dumps({"services": {"db": db, "web": web}}))
 
 
