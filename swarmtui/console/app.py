@@ -43,6 +43,7 @@ from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.painter import Painter
 from swarmtui.console.panes.bars.command_line import CommandLine
 from swarmtui.console.share.app import ShareableApp
+from swarmtui.console.share.private_commands import PROMPT_REFUSAL, WRITE_REFUSAL
 from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_diff import ScreenDiff
@@ -470,6 +471,9 @@ class ConsoleApp(ShareableApp):
         self._input_line.handle_message(message)
 
     def on_command_line_entered(self, message: CommandLine.Entered) -> None:
+        if message.is_private and message.sign != ":":
+            self.notify(PROMPT_REFUSAL, severity="warning")
+            return
         if message.sign == SEARCH:
             self._text_keys.handle_input(message.text)
             return
@@ -478,11 +482,17 @@ class ConsoleApp(ShareableApp):
             return
         try:
             commands = split_commands(message.text)
+            if message.is_private and any(self.dispatcher.writes_key(command.words) for command in commands):
+                self.notify(WRITE_REFUSAL, severity="warning")
+                return
             for command in commands:
-                self.dispatcher.note_typed(command.words)
+                self.dispatcher.note_typed(command.words, is_private=message.is_private)
             self.run_typed_line(commands)
         except UsageProblem as problem:
-            self.notify(f"{message.text}: {problem}", severity="error")
+            if message.is_private and not self.is_hidden_from_viewers:
+                self.dispatcher.show_concealed_outcome(has_failed=True)
+            else:
+                self.notify(f"{message.text}: {problem}", severity="error")
 
     def run_typed_line(self, commands: Sequence[TypedCommand]) -> None:
         if len(commands) == 1:

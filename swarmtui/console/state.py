@@ -71,7 +71,6 @@ class ConsoleState:
 
     def observe(self, observation: Observation) -> None:
         """Buffer an observation until the next tick. This is the backend's sink."""
-        observation = self.private_commands.masked(observation)
         self.buffer.put(observation, self.now())
         if self.held_view is not None and isinstance(observation, LogSeen):
             self.held_view.add_log_entries(observation.node, observation.lines)

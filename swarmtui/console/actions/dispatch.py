@@ -101,13 +101,16 @@ class CommandDispatcher:
             self._state.pending_commands.add(invocation)
             self._app.run_worker(self.run_and_wait(invocation, typed=typed), group="commands", exit_on_error=False)
 
-    def note_typed(self, words: Sequence[str]) -> None:
+    def writes_key(self, words: Sequence[str]) -> bool:
+        return bool(writes_of(self._parse_typed(words).words))
+
+    def note_typed(self, words: Sequence[str], *, is_private: bool) -> None:
         """Note whether the viewers have seen this command. It may run only after the screen is shown again."""
         command = self._parse_typed(words).words
-        if self._app.is_hidden_from_viewers:
-            self._state.private_commands.add(command, writes_of(command))
-        elif self._state.private_commands:
-            self._state.private_commands.discard(command, writes_of(command))
+        if is_private:
+            self._state.private_commands.add(command)
+        else:
+            self._state.private_commands.discard(command)
 
     def typed_invocation(self, words: Sequence[str]) -> Invocation:
         invocation = self._parse_typed(words)

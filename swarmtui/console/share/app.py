@@ -31,6 +31,7 @@ class ShareableApp(BaseApp):
 
     share: Share | None = None
     _screens_when_hidden: Sequence[Screen[object]] = ()
+    _is_about_to_show = False
 
     def get_line_filters(self) -> Sequence[LineFilter]:
         return [*super().get_line_filters(), *filters_for_terminal(self), PLAIN_EMOJI]
@@ -40,21 +41,31 @@ class ShareableApp(BaseApp):
         if self.share is not None:
             # Override any custom binding, because the share bar advertises this key.
             rebind(self, HIDE_KEY, "toggle_share")
+            if self.is_hidden_from_viewers:  # A lesson may begin hidden.
+                self.before_hiding()
             await self.screen_stack[0].mount(ShareBar(self.share))
 
     @property
     def is_hidden_from_viewers(self) -> bool:
-        return self.share is not None and self.share.is_hidden
+        """Whether the viewers will not see what appears now. That ends with the key, before their first frame."""
+        return self.share is not None and self.share.is_hidden and not self._is_about_to_show
 
     def action_toggle_share(self) -> None:
         if self.share is None:
             return
-        if self.share.is_hidden:
+        if self.is_hidden_from_viewers:
+            self._is_about_to_show = True
             self.before_showing()
-            self.call_after_refresh(self.share.show)  # no frame may have what has just been closed
+            self.call_after_refresh(self._show)  # no frame may have what has just been closed
         else:
+            self._is_about_to_show = False
             self.before_hiding()
             self.share.hide()
+
+    def _show(self) -> None:
+        if self.share is not None and self._is_about_to_show:
+            self._is_about_to_show = False
+            self.share.show()
 
     def before_hiding(self) -> None:
         self._screens_when_hidden = self.screen_stack

@@ -8,18 +8,14 @@ from unittest.mock import Mock
 
 import pytest
 
-from swarmtui.console.actions.used_key import writes_of
-from swarmtui.console.model.fold import Model
+from swarmtui.console.actions.dispatch import CommandResult
 from swarmtui.console.share.presenter import Share
-from swarmtui.console.share.private_commands import HIDDEN_ENTRY, PrivateCommands
 from swarmtui.console.terminal.typed_ahead import take_typed_keys
 from swarmtui.interpreter.answer import Answer
 from tests.console.support.driver import press, settle, until
-from tests.console.support.story_console import story_console
-from tests.system.virtual.world import World, simulated
 
 SECRET = "hunter2"
-COMMAND = f"kv put token {SECRET}"
+COMMAND = f"kv get {SECRET}"
 
 
 async def hide_and_type(app, pilot, line: str) -> None:
@@ -98,30 +94,62 @@ def test_the_same_command_is_shown_once_it_is_typed_in_public(ui):
 
 
 @pytest.mark.slow
-@simulated
-async def test_no_report_of_a_hidden_write_reaches_the_model(world: World):
-    async with story_console(world) as console:
-        link = console.console.link
-        await link.follow_key_in_trio("token")
-        link.follow_messages(frozenset({"n1", "n2", "n3"}))
-        await console.run(COMMAND)
-        await console.run("kv cas token 1 public")  # is refused, and reports the value that it found
-        await world.must("partition --yes n1")
-        await console.run(f"offer n1 token {SECRET}", 3)
-        await console.run("heal", 3)
+@pytest.mark.parametrize(
+    "line", [f"kv put token {SECRET}", f"status && kv cas token 1 {SECRET}", f"offer n1 token {SECRET}", "kv delete a"]
+)
+def test_a_write_is_refused_until_the_screen_is_shown(ui, line):
+    async def scene(app, cluster, pilot):
+        await hide_and_type(app, pilot, line)
+        assert "secret create" in await press(app, pilot, "enter")
+        assert cluster.ran == []
+        await show_again(app, pilot)
+        app.action_command(line)
+        await pilot.press("enter")
+        await settle(app, pilot)
+        assert cluster.ran
 
-    private = PrivateCommands()
-    private.add(COMMAND.split(), writes_of(COMMAND.split()))
-    observed = console.console.observed
-    leaking = {type(seen).__name__ for _, seen in observed if SECRET in repr(seen)}
-    assert leaking == {"LogSeen", "MessagesSeen", "ValueSeen", "EventSeen"}
-    model = Model(console.console.model.manifest)
-    for moment, seen in observed:
-        assert SECRET not in repr(private.masked(seen))
-        model.apply_observation(private.masked(seen), moment)
-    texts = [entry.text for entry in model.log.nodes["n2"].lines.values()]
-    assert HIDDEN_ENTRY in texts
-    assert "no change: put token = public if version 1" in texts
+    ui(scene, toasts=True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("key", ["slash", "ctrl+f", "m"])
+@pytest.mark.parametrize("is_opened_first", [False, True])
+def test_a_filter_a_search_and_a_marker_are_refused(ui, key, is_opened_first):
+    async def scene(app, cluster, pilot):
+        app.share = Share("http://127.0.0.1:1/path", Mock(viewers=0), Mock())
+        await press(app, pilot, "5", *((key, "ctrl+o") if is_opened_first else ("ctrl+o", key)))
+        assert "show the screen first" in await press(app, pilot, *SECRET, "enter")
+        assert SECRET not in await show_again(app, pilot)
+        assert cluster.ran == []
+
+    ui(scene, toasts=True)
+
+
+@pytest.mark.slow
+def test_an_answer_between_the_key_and_the_first_frame_is_not_shown(ui):
+    async def scene(app, cluster, pilot):
+        await hide_and_type(app, pilot, "")
+        app.dispatcher.note_typed(COMMAND.split(), is_private=True)
+        result = CommandResult(app.dispatcher.typed_invocation(COMMAND.split()), Answer(0, ("a b",)), 0.0)
+        app.action_toggle_share()
+        app.dispatcher.show_result(result, typed=True)
+        await until(app, pilot, lambda: not app.share.is_hidden)
+        screen = await press(app, pilot)
+        assert "a hidden command has succeeded" in screen
+        assert SECRET not in screen
+
+    ui(scene, toasts=True)
+
+
+@pytest.mark.slow
+def test_a_screen_that_begins_hidden_refuses_a_write_too(ui):
+    async def scene(app, cluster, pilot):
+        app.share = Share("http://127.0.0.1:1/path", Mock(viewers=0), Mock(), is_hidden=True)
+        await app._start_sharing()
+        app.action_command(f"kv put token {SECRET}")
+        assert "secret create" in await press(app, pilot, "enter")
+
+    ui(scene, toasts=True)
 
 
 def test_keys_that_were_pressed_between_two_lessons_are_taken_without_a_newline(monkeypatch):

@@ -33,10 +33,11 @@ class CommandLine(Horizontal):
     ]
 
     class Entered(Message):
-        """Enter was pressed at a prompt other than the filter's `/`."""
+        """Enter was pressed. The filter's `/` sends this only if it `is_private`: typed while the screen was hidden."""
 
-        def __init__(self, text: str, sign: str = ":") -> None:
+        def __init__(self, text: str, sign: str, *, is_private: bool) -> None:
             super().__init__()
+            self.is_private = is_private
             self.sign = sign
             self.text = text
 
@@ -69,6 +70,8 @@ class CommandLine(Horizontal):
         self.history: list[str] = []
         self._history_position = 0
         self._public_history: list[str] = []  # as it was when the screen was hidden from its viewers
+        self._is_screen_hidden = False
+        self._is_private = False  # of the latest line, whose Enter may arrive after the screen is shown again
 
     def compose(self) -> ComposeResult:
         yield Label(":", id="sign")
@@ -79,6 +82,7 @@ class CommandLine(Horizontal):
     def open(self, sign: str, text: str, hint: str, suggester: Suggester | None = None) -> None:
         """Show the input line with the prompt `sign` and the initial `text`. `hint` is its placeholder."""
         self.sign = sign
+        self._is_private = self._is_screen_hidden
         self.display = True
         self.query_one("#sign", Label).update(sign)
         line = self.query_one("#typed", Input)
@@ -96,16 +100,19 @@ class CommandLine(Horizontal):
 
     def keep_history_apart(self) -> None:
         self._public_history = list(self.history)
+        self._is_screen_hidden = True
+        self._is_private = True
 
     def forget_hidden_lines(self) -> None:
         """Forget what was typed since `keep_history_apart`, including a line that is still open."""
         self.history = self._public_history
+        self._is_screen_hidden = False
         if self.display:
             self.action_leave()
 
     def on_input_changed(self, event: Input.Changed) -> None:
         event.stop()
-        if self.sign == "/" and self.display:
+        if self.sign == "/" and self.display and not self._is_private:
             self.post_message(self.Filtered(event.value, done=False))
         elif self.sign == ":":
             self.post_message(self.Typed(event.value))
@@ -113,15 +120,18 @@ class CommandLine(Horizontal):
     def on_input_submitted(self, event: Input.Submitted) -> None:
         event.stop()
         text = event.value.strip()
-        if self.sign == "/":
+        if self.sign == "/" and not self._is_private:
             self.post_message(self.Filtered(text, done=True))
-        elif self.sign != ":":
-            self.post_message(self.Entered(text, self.sign))
-        elif text:
-            if not self.history or self.history[-1] != text:
-                self.history = [*self.history, text][-HISTORY_MAX:]
-            self.post_message(self.Entered(text))
+        elif self.sign != ":" or text:
+            self.post_message(self.Entered(text, self.sign, is_private=self._is_private))
+        if self.sign == ":" and text:
+            self._remember(text)
         self.close(done=True)
+
+    def _remember(self, command: str) -> None:
+        is_too_late = self._is_private and not self._is_screen_hidden
+        if not is_too_late and self.history[-1:] != [command]:
+            self.history = [*self.history, command][-HISTORY_MAX:]
 
     def action_leave(self) -> None:
         if self.sign == "/":
