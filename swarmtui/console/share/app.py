@@ -56,11 +56,18 @@ class ShareableApp(BaseApp):
         if self.is_hidden_from_viewers:
             self._is_about_to_show = True
             self.before_showing()
-            self.call_after_refresh(self._show)  # no frame may have what has just been closed
+            self.call_later(self._remove_notifications)
         else:
             self._is_about_to_show = False
             self.before_hiding()
             self.share.hide()
+
+    async def _remove_notifications(self) -> None:
+        """Runs after the notifications that were still queued at the key, and so removes these too."""
+        self.clear_notifications()
+        await self.screen.query("ToastHolder").remove()
+        self.screen.refresh(layout=True)
+        self.call_after_refresh(self._show)  # no frame may have what has just been closed
 
     def _show(self) -> None:
         if self.share is not None and self._is_about_to_show:
@@ -71,8 +78,7 @@ class ShareableApp(BaseApp):
         self._screens_when_hidden = self.screen_stack
 
     def before_showing(self) -> None:
-        """Close the notifications, pages and dialogs that were opened meanwhile, because they quote commands."""
-        self.clear_notifications()
+        """Close the pages and dialogs that were opened meanwhile, because they quote commands."""
         for screen in reversed(self.screen_stack[1:]):
             if screen not in self._screens_when_hidden:
                 screen.dismiss()

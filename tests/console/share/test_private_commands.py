@@ -134,9 +134,19 @@ def test_an_answer_between_the_key_and_the_first_frame_is_not_shown(ui):
         app.action_toggle_share()
         app.dispatcher.show_result(result, typed=True)
         await until(app, pilot, lambda: not app.share.is_hidden)
-        screen = await press(app, pilot)
-        assert "a hidden command has succeeded" in screen
-        assert SECRET not in screen
+        assert SECRET not in await press(app, pilot)
+
+    ui(scene, toasts=True)
+
+
+@pytest.mark.slow
+def test_a_notification_that_is_still_queued_at_the_key_is_not_shown(ui):
+    async def scene(app, cluster, pilot):
+        await hide_and_type(app, pilot, "")
+        app.notify(SECRET)
+        app.action_toggle_share()
+        await until(app, pilot, lambda: not app.share.is_hidden)
+        assert SECRET not in await press(app, pilot)
 
     ui(scene, toasts=True)
 
