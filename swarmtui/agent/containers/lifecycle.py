@@ -152,7 +152,7 @@ class ContainerWorkload:
                 await self._record_and_start()
         except StepFailed, TaskRejected:
             with trio.CancelScope(shield=True):
-                await self._remove(may_keep=False)
+                await self._remove(may_keep=self._reused is not None)
             raise
         except (EngineRefused, LauncherLost, LauncherRefused, OSError) as error:
             with trio.CancelScope(shield=True):
@@ -269,7 +269,7 @@ class ContainerWorkload:
                 await self._streams.detach()
         with trio.CancelScope(shield=True):
             last_line = await self._streams.finish_recording()
-            await self._remove(may_keep=not self._is_launcher_lost)
+            await self._remove(may_keep=True)
         self._ended.set()
         return attrs.evolve(outcome, last_line=last_line)
 

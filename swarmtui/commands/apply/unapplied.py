@@ -30,7 +30,7 @@ from swarmtui.commands.selection.project import select_files_of
 from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.datadir.host_info import host_environment
-from swarmtui.datadir.markers.given.file import change_given, read_given
+from swarmtui.datadir.markers.given.file import change_given, read_readings
 from swarmtui.datadir.markers.given.record import AppliedService, Given, Reading
 from swarmtui.datadir.markers.given.withheld import withheld_names
 from swarmtui.objects.matching import matches_spec
@@ -129,7 +129,7 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
     tables = await fetch(context, "service", "task")
     judged = {service.name: service for service in tables.services if _is_judged(service, names)}
     shell = _shell_with_secrets(context, directory)
-    readings = read_given(directory).readings
+    readings = read_readings(directory)
     applied_names = {name for reading in readings for name in reading.services}
     outdated = _outdated_processes(context, judged, tables, shell)
     replaced_mounts = find_replaced_mounts(context, judged.values(), tables.tasks)

@@ -1,7 +1,7 @@
 """Records which project files a cluster uses, and refuses a command that would read others than it appears to.
 
 A cluster keeps the files of its first `up`. A command without -f appears to read the default files, so it is refused if
-those are others. Naming exactly the default files with -f switches the cluster to them.
+those are others. Naming exactly the default files with -f switches the cluster to them, and so does `up` after `down`.
 """
 
 import os
@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
@@ -29,6 +30,7 @@ from swarmtui.datadir.layout import CLUSTER_FILE_NAME
 from swarmtui.datadir.markers.for_run import run_marker
 from swarmtui.datadir.markers.given.file import read_given, read_kept_files, set_given
 from swarmtui.datadir.markers.given.record import KeptFiles, LatestUp
+from swarmtui.datadir.markers.kept_containers import keeps_containers
 from swarmtui.project.file_text import is_yaml
 
 _NO_FILE = Path(os.devnull)
@@ -38,8 +40,23 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
     """Like `load_project`, but raise CommandFailed if that would read other files than it appears to."""
     project = load_project(context, options)
     refuse_project_files(project.existing_cluster)
+    if project.selection is not None and _returns_to_defaults(context, project, project.selection):
+        defaults = project.selection.defaults
+        env_files = options.env_file or tuple(map(str, _env_files_to_name(context, defaults[0])))
+        project = load_project(context, attrs.evolve(options, file=tuple(map(str, defaults)), env_file=env_files))
     _refuse_other_kept_files(context, project, options.typed)
     return project
+
+
+def _returns_to_defaults(context: Context, project: LoadedProject, selection: Selection) -> bool:
+    """After `down`, an `up` without -f means the default files, as in Compose, unless those are another project's."""
+    cluster = project.existing_cluster
+    if cluster is None or selection.is_named or not selection.files or not selection.has_other_defaults:
+        return False
+    if context.machine.is_running(project.directory) or keeps_containers(project.directory):
+        return False
+    is_selected_by_name = explicit_selector(context) or (project.identity and project.identity.other_name)
+    return not is_selected_by_name and not defaults_are_another_project(context, selection, cluster)
 
 
 def refuse_other_files_for_run(context: Context, project: LoadedProject, options: UpOptions) -> None:

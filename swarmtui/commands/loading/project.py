@@ -38,6 +38,7 @@ from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.datadir.cluster_records import is_remainder
 from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.specs import SEALED_PREFIX
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, nodes_only_file, parse_cluster_file
 from swarmtui.project.file_text import is_yaml
@@ -140,6 +141,9 @@ def _load_selected_project(context: Context, options: UpOptions) -> LoadedProjec
     origin = _find_cluster(context, selection, may_take_back=options.restore is None)
     cluster = origin.manifest if origin is not None and _keeps_name(origin.identity, options) else None
     name = cluster.name if cluster is not None else cluster_name_for(entered_project(context, base).name)
+    if any(text.startswith(SEALED_PREFIX) for text in selection.piped.values()):
+        problem = "this cluster's file came through a pipe, and its copy was encrypted with a key that is lost"
+        raise CommandFailed(f"{problem}; pass the file again, as in: swarmtui -f - up")
     if selection.files:
         files = _read_files(context, options, selection, name, cluster)
         return LoadedProject(base, files, origin, _introduce_files(context, selection))

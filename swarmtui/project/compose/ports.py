@@ -285,6 +285,15 @@ def _range_length(text: str) -> int:
     return last - first + 1 if 0 <= last - first == last_target - first_target else 0
 
 
+def udp_targets(ports: Located) -> list[str]:
+    """Return the numbers on which the program listens for the UDP ports in the short syntax."""
+    items = ports.value if isinstance(ports.value, list) else [ports]
+    texts = (with_published_port(str(port.value).lower()) for port in items)
+    udp = (text for text in texts if text.endswith("/udp") and _range_length(text) <= RANGE_PORTS_MAX)
+    expanded = [*_expand_range(text) for text in udp]
+    return sorted({text.removesuffix("/udp").rpartition(":")[2] for text in expanded})
+
+
 def _expand_range(text: str) -> list[str]:
     """Expand `8000-8002:80-82` into three ports. Any other text is returned unchanged."""
     match = _RANGES.fullmatch(text)

@@ -19,7 +19,7 @@ from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import EXTENSION_KEY, SERVICE, as_table, merged
 from swarmtui.parsing.tables import as_scalar_text, is_false
 from swarmtui.project.compose.build import Build, default_image, read_build
-from swarmtui.project.compose.ports import normalize_ports, without_replaced_ports
+from swarmtui.project.compose.ports import normalize_ports, udp_targets, without_replaced_ports
 from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.containers import (
     as_items,
@@ -35,7 +35,6 @@ from swarmtui.project.normalize.providers import is_only_provided, without_depen
 ALL_PROFILES = "*"
 
 _CONTAINER_KEYS = ("image", "build", "runtime")
-_UDP_TARGET = re.compile(r"(?:^|:)(\d+)/udp$", re.IGNORECASE)
 _ESCAPED_PORT = re.compile(r"(?<!\$)\$\$(?=PORT\b|\{PORT\})")
 _COMMANDS = ("command", "entrypoint")
 _UNSET_IF_EMPTY = ("restart", "stop_signal")
@@ -232,7 +231,7 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
 
 def _labels_with_udp_ports(process: Located, ports: Located) -> Located | None:
     """Record the UDP ports that `normalize_ports` drops, because other processes reach it there."""
-    numbers = [*_UDP_TARGET.findall(str(port.value)) for port in as_items(ports)]
+    numbers = udp_targets(ports)
     labels = as_table(process.get("labels") or process.with_value({}), "labels")
     if not numbers or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
         return None

@@ -89,6 +89,12 @@ async def test_files_named_with_f_apply_only_to_that_up(run_command, up_again):
     assert await up_again() == DEFAULT
 
 
+async def test_a_plain_up_after_down_means_the_default_files(run_command, up_again):
+    await run_command("up -d -f compose.yaml -f prod.yaml")
+    assert await up_again() == DEFAULT
+    await run_command("up -d")
+
+
 async def test_compose_file_in_the_shell_applies_once(run_command, up_again):
     await run_command("up -d")
     run_command.environment["COMPOSE_FILE"] = "compose.yaml:prod.yaml"

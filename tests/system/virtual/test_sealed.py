@@ -77,7 +77,7 @@ async def test_neither_a_value_nor_its_digest_is_in_the_project(world: World) ->
     digests = (file_digest(web(world).file_spec), tasks_digest(web(world).spec))
     process_label = web(world).spec.task_template.container_spec.image
     for text in ("made-up", *digests, process_label):
-        assert [path for path in files_with(world, text) if "raft" in path.parts] == []
+        assert files_with(world, text) == []
     await world.must("raft snapshot")
     await world.must("down")
     assert files_with(world, "made-up") == []

@@ -1,5 +1,6 @@
 """A service that one line moves to this machine reaches a container that publishes no port."""
 
+import json
 import shutil
 import subprocess
 import sys
@@ -7,6 +8,7 @@ from functools import partial
 
 import pytest
 
+from tests.support.ports import free_port
 from tests.support.real_engine.container_engine import why_unavailable
 from tests.support.waiting import wait_for
 from tests.system.cluster.containers.projects import box, compose
@@ -44,6 +46,37 @@ def write_project(project: RealCluster) -> None:
     web["x-swarmtui"] = {"command": f"sh -c '{sys.executable} ask.py > next && mv next seen && exec sleep 300'"}
     compose(project, {"db": db, "web": web})
     (project.directory / "ask.py").write_text(ASK)
+
+
+def test_moving_a_service_and_back_keeps_the_container_that_it_calls(project: RealCluster) -> None:
+    def up(*, is_moved: bool, ports: list[str], expect: int = 0) -> str:
+        write_project(project)
+        services = json.loads((project.directory / "compose.yaml").read_text())["services"]
+        services["db"]["ports"] = ports
+        if not is_moved:
+            del services["web"]["x-swarmtui"]
+        compose(project, services)
+        return project.run("up", "-d", expect=expect).stderr
+
+    def container() -> str:
+        return project.run("exec", "db", "busybox", "hostname").stdout
+
+    published = [f"{free_port()}:5432"]
+    up(is_moved=False, ports=published)
+    first = container()
+    up(is_moved=True, ports=published)
+    assert project.run("run", "web", sys.executable, "ask.py").stdout == first * 2
+
+    up(is_moved=False, ports=[])
+    second = container()
+    refusal = up(is_moved=True, ports=[], expect=1)
+    assert container() == second
+    project.run(*refusal.strip().rpartition(": swarmtui ")[2].split())
+    third = container()
+    for is_moved in (True, False, True):
+        up(is_moved=is_moved, ports=[])
+        assert container() == third != second
+    assert project.run("run", "web", sys.executable, "ask.py").stdout == third * 2
 
 
 def test_the_task_and_run_reach_their_own_checkouts_container(project: RealCluster) -> None:

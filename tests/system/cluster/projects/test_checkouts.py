@@ -45,8 +45,8 @@ while True:
         time.sleep(0.1)
 """
 CALLER = """
-import os, socket
-with socket.create_connection(("127.0.0.1", {port})) as db:
+import contextlib, os, socket
+with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", {port})) as db:
     db.sendall(os.path.basename(os.getcwd()).encode() + b"\\n")
     db.shutdown(socket.SHUT_WR)
     db.recv(1)

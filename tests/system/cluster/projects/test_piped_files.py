@@ -1,0 +1,33 @@
+"""A piped file may come from a program that decrypts it, so its text is sealed too."""
+
+import shutil
+import subprocess
+
+import pytest
+
+from tests.support.waiting import PATIENCE_S
+from tests.system.cluster.real_cluster import RealCluster
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+FILE = "services: {web: {command: sleep 300, environment: {PASSWORD: made-up-password}}}"
+
+
+def test_the_text_is_sealed_and_is_asked_for_again_without_the_key(cluster: RealCluster, tmp_path_factory) -> None:
+    def up_with_pipe() -> None:
+        command = [*cluster.command, "-f", "-", "up", "-d"]
+        options = {"cwd": cluster.directory, "env": cluster.environment, "timeout": PATIENCE_S}
+        subprocess.run(command, input=FILE, text=True, check=True, **options)
+
+    state = tmp_path_factory.mktemp("state")
+    cluster.environment["XDG_STATE_HOME"] = str(state)
+    up_with_pipe()
+    cluster.run("down")
+    assert not [path for path in cluster.data.rglob("*") if path.is_file() and b"made-up" in path.read_bytes()]
+    cluster.run("up", "-d")
+    cluster.run("down")
+
+    shutil.rmtree(state)
+    assert "pass the file again" in cluster.run("up", "-d", expect=1).stderr
+    up_with_pipe()
+    assert cluster.run("exec", "web", "printenv", "PASSWORD").stdout == "made-up-password\n"
