@@ -15,6 +15,7 @@ from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict, Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.routing.connections import NodeConnections
+from swarmtui.client.targets import is_id_prefix
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Remove, Transaction, Update, Verdict
@@ -246,7 +247,7 @@ def read_keyring(connections: NodeConnections) -> Keyring:
 def find_value[V: Secret | Config](kind: str, argument: str, values: Sequence[V]) -> V:
     """Return the value with this name, ID or unique ID prefix. Raises Refused."""
     matches = [value for value in values if value.name.lower() == argument.lower()]
-    matches = matches or [value for value in values if argument and value.id.startswith(argument)]
+    matches = matches or [value for value in values if is_id_prefix(argument, value.id)]
     if len(matches) != 1:
         raise _not_found_error(kind, argument)
     return matches[0]
