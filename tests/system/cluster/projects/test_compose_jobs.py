@@ -10,7 +10,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 FILE = """
 services:
-  db: {{command: sleep 300, ports: ["{port}:auto"]}}
+  db: {{command: python -m tests.support.web_server $PORT, ports: ["{port}:auto"]}}
 jobs:
   migrate:
     command: sh -c 'cat; echo migrate | tee -a ran; test ! -e broken || exit 3'
