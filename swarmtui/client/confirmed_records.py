@@ -14,7 +14,10 @@ AskNode = Callable[[str, float], Awaitable[NodeReport | None]]  # takes a node's
 
 
 async def read_confirmed(
-    read: ReadRecords, nodes: Sequence[NodePower], ask: AskNode, earlier_reports: Mapping[str, NodeReport] = {}
+    read: ReadRecords,
+    nodes: Sequence[NodePower],
+    ask: AskNode,
+    earlier_reports: Mapping[str, NodeReport] = frozendict(),
 ) -> Records:
     """Read the records, and mark the unconfirmed tasks of these nodes. Only a node in doubt is asked."""
     records = await read()

@@ -161,7 +161,7 @@ class ChangeReader:
 
     def _skip_to(self, parts: Sequence[RecordsChanged]) -> list[KeyChange]:
         """Take a full list of the current keys, and return the changes that stand for the gap before it."""
-        current_keys = [key for part in parts for key in _key_records(part)]
+        current_keys = [*_key_records(part) for part in parts]
         index = parts[-1].index
         previous_versions = self._keys
         knew_all_keys = self._knows_all_keys

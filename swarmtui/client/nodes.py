@@ -287,7 +287,7 @@ class Nodes:
         name: str = "",
         role: NodeRole = NodeRole.WORKER,
         availability: Availability = Availability.ACTIVE,
-        labels: Mapping[str, str] = {},
+        labels: Mapping[str, str] = frozendict(),
         address: str = "",
         timeout_s: float = ROLE_TIMEOUT_S,
         say: OnProgress = ignore_progress,

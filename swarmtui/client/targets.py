@@ -187,7 +187,7 @@ def resolve_end(argument: str, view: Names) -> End:
 
 def ends_by_argument(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
     """Return the services and slots that these faults name, keyed by each way of writing them."""
-    sides = [side for rule in rules if rule for side in rule.sides]
+    sides = [*rule.sides for rule in rules if rule]
     ends = [end for side in sides for end in side if end.kind is EndKind.SERVICE]
     ends += [End(EndKind.SERVICE, end.name) for end in ends]
     return {argument: end for end in ends for argument in (str(end), argument_for(end))}

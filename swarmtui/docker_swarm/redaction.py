@@ -115,7 +115,7 @@ def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
 
 def _split_into_words(value: Any) -> list[str]:
     texts = value if isinstance(value, list) else [value]
-    return [word for text in texts if isinstance(text, str) for word in _WORD.findall(text)]
+    return [*_WORD.findall(text) for text in texts if isinstance(text, str)]
 
 
 def _sensitive_fields(value: Any) -> Iterator[tuple[str, Any]]:

@@ -79,7 +79,7 @@ class SnapshotBuilder:
         self.quorum = read_quorum(managers)
         return True
 
-    def set_services(self, listing: Listing, network_names: Mapping[str, str] = {}) -> set[str]:
+    def set_services(self, listing: Listing, network_names: Mapping[str, str] = frozendict()) -> set[str]:
         """Replace the services. Return the IDs of those that changed, even if only in Docker's task counts."""
         old_services = self._services
         self._network_names = network_names
@@ -137,14 +137,14 @@ class SnapshotBuilder:
     def unchecked_rollback_needs(self, service_ids: Collection[str] | None) -> set[RollbackNeed]:
         """Return what the rollbacks of these services, or of all, need and is not yet known to have been removed."""
         ids = self._rollback_needs.keys() if service_ids is None else self.known_services(service_ids)
-        return {need for id in ids for need in self._rollback_needs[id]} - self.removed_needs
+        return {*self._rollback_needs[id] for id in ids} - self.removed_needs
 
     def has_task_without_addresses(self, now: float) -> bool:
         return any(lacks_addresses(task, now) for tasks in self._tasks.values() for task in tasks.values())
 
     def build(self, cluster: Cluster, now: float) -> Snapshot:
         services = sorted(self._services.values(), key=lambda service: service.name)
-        tasks = [task for service in services for task in self._tasks[service.id].values()]
+        tasks = [*self._tasks[service.id].values() for service in services]
         if self.networks is not None:
             tasks = [with_address_advice(task, self.networks) if lacks_addresses(task, now) else task for task in tasks]
         return Snapshot(
@@ -177,7 +177,7 @@ def network_ids(listing: Listing) -> set[str]:
     return {id.decode() for raw in listing for id in _NETWORK_ID.findall(bytes(raw))}
 
 
-def _decode(raw: msgspec.Raw, network_names: Mapping[str, str] = {}) -> JsonFields:
+def _decode(raw: msgspec.Raw, network_names: Mapping[str, str] = frozendict()) -> JsonFields:
     """Decode and redact one object of a listing, with the names of networks in place of their IDs."""
 
     def with_network_name(match: re.Match[bytes]) -> bytes:

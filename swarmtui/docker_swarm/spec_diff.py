@@ -50,7 +50,7 @@ def changed_fields(
     also_hide = {*also_hide, *credentials_in([old, new])}
     changes = _redacted_changes(old, new, also_hide)
     # A value that a credential has replaced is the old credential, even if no pattern matches it, so hide it too.
-    old_credentials = {value for change in changes for value in replaced_credentials(change.old, change.new)}
+    old_credentials = {*replaced_credentials(change.old, change.new) for change in changes}
     return _redacted_changes(old, new, also_hide | old_credentials) if old_credentials else changes
 
 

@@ -34,7 +34,7 @@ class SplitCheck:
         One that needs an ssh login is rarely asked, unless it is on a side: leaving that out would hide the split.
         """
         if time.monotonic() < self._logged_in_at + LOGIN_INTERVAL_S:
-            on_a_side = {context for side in self.sides for context in side.contexts}
+            on_a_side = {*side.contexts for side in self.sides}
             return [engine for engine in self._engines if engine.context in on_a_side or not engine.dialer.needs_login]
         self._logged_in_at = time.monotonic()
         return self._engines

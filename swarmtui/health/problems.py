@@ -172,7 +172,7 @@ def _dead_nodes(facts: HealthFacts) -> Iterator[Problem]:
     if facts.quorum_advice:  # that names the nodes, and the advice for a single node may need a quorum
         return
     powers = {power.node_id: power for power in facts.host.nodes} if facts.host is not None else {}
-    faulted_names = {name for fault in facts.faults if traits_of(fault.kind).is_harmful for name in fault.nodes}
+    faulted_names = {*fault.nodes for fault in facts.faults if traits_of(fault.kind).is_harmful}
     for node in sorted(facts.nodes, key=lambda node: natural_sort_key(node.name)):
         if node.name in faulted_names or not _is_needed(node, facts):
             continue

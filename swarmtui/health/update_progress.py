@@ -83,7 +83,7 @@ def task_generations(verdict: ServiceVerdict) -> dict[str, Generation]:
 def _changes_only_hidden_values(service: Service) -> bool:
     """Whether both versions look alike, because a recording or a read-only console has no values of variables."""
     template = service.spec.task_template
-    variables = [entry for program in programs_of(template.container_spec) for entry in program.env]
+    variables = [*program.env for program in programs_of(template.container_spec)]
     is_hidden = bool(variables) and not any("=" in variable for variable in variables)
     return is_hidden and service.previous_spec is not None and service.previous_spec.task_template == template
 

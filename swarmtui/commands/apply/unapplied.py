@@ -130,7 +130,7 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
     judged = {service.name: service for service in tables.services if _is_judged(service, names)}
     shell = _shell_with_secrets(context, directory)
     readings = read_readings(directory)
-    applied_names = {name for reading in readings for name in reading.services}
+    applied_names = {*reading.services for reading in readings}
     outdated = _outdated_processes(context, judged, tables, shell)
     replaced_mounts = find_replaced_mounts(context, judged.values(), tables.tasks)
     outdated |= {name: str(mount) for name, mount in replaced_mounts.items()}

@@ -57,7 +57,7 @@ async def remove_stacks(context: Context, arguments: Arguments) -> None:
     for contents in stacks.values():
         details += [f"{kind}s: {', '.join(ids)}" for kind, ids in contents.items() if ids]
     names = f"stack {', '.join(stacks)}"
-    ids = {id for contents in stacks.values() for id in contents["service"].values()}
+    ids = {*contents["service"].values() for contents in stacks.values()}
     pins = await _plan_labels(context, (service for service in await context.swarm.services() if service.id in ids))
     warnings = [_removal_warning(names), *_describe_labels(pins)]
     await confirm(context, arguments, f"remove {names}", details, warnings=warnings)

@@ -111,8 +111,8 @@ async def _why_unsuitable(context: Context, build: Build, image: str, platform: 
 def _needed_builds(file: ClusterFile) -> dict[str, Build]:
     """Return the builds in order: those of the selected services, and those of others whose images they need."""
     services = file.services
-    used_images = {image for spec in services.values() for image in all_images(spec)}
-    bases = {base for name in services.keys() & file.builds.keys() for base in file.builds[name].bases}
+    used_images = {*all_images(spec) for spec in services.values()}
+    bases = {*file.builds[name].bases for name in services.keys() & file.builds.keys()}
     used_images |= {with_default_tag(file.builds[base].image) for base in bases if base in file.builds}
     selected_images = {with_default_tag(build.image) for name, build in file.builds.items() if name in services}
     dependencies = {name: list(names) for name, names in dependency_graph(services.values()).items()}

@@ -102,7 +102,7 @@ def _mounted_over(source: Path, copy: Copy, directory: Path, users: Sequence[Ser
     for spec in users:
         binds = (mount for mount in spec.task_template.container_spec.mounts if mount.type is MountType.BIND)
         by_user.append({part for mount in binds if (part := _covered_part(source, copy, mount, directory))})
-    parts = {part for covered in by_user for part in covered}
+    parts = {*covered for covered in by_user}
     return {part for part in parts if all(any(map(part.is_relative_to, covered)) for covered in by_user)}
 
 

@@ -23,7 +23,7 @@ def service_images(file: ClusterFile) -> set[str]:
 
 def used_images(file: ClusterFile) -> set[str]:
     """Return the images of the services and of their steps."""
-    return {image for spec in file.services.values() for image in all_images(spec)}
+    return {*all_images(spec) for spec in file.services.values()}
 
 
 def built_images(file: ClusterFile) -> set[str]:
@@ -71,7 +71,7 @@ async def run_docker_per_image(
     *,
     quiet: bool,
     may_fail: bool = False,
-    platforms: Mapping[str, str] = {},
+    platforms: Mapping[str, str] = frozendict(),
 ) -> None:
     """Run `docker VERB` for each image, continuing after a failure.
 

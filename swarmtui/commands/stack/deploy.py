@@ -57,7 +57,7 @@ async def _wait_for_deploy(
     tables = await fetch(context, "service")
     services = {service.name: service for service in tables.services}
     groups = topological_groups(file.services, dependency_graph(file.services.values()))
-    names = [name for group in groups for name in group]
+    names = [*group for group in groups]
     deployed = [services[name] for name in names if name in services]
     awaited = {service.id: service for service in deployed if not service.schedule}
     converged = await wait_for_services(context, list(awaited.values()), quiet=quiet, until_updated=True)

@@ -47,7 +47,7 @@ def shared_volumes(spec: ServiceSpec) -> set[str]:
 
 def _refuse_shared_volumes(file: ClusterFile, allowed: Collection[str]) -> None:
     """Raise CommandFailed if a container mounts a volume that other clusters share."""
-    shared = {volume for spec in file.services.values() for volume in shared_volumes(spec)}
+    shared = {*shared_volumes(spec) for spec in file.services.values()}
     if refused := sorted(shared.difference(allowed)):
         raise CommandFailed(
             f"a test could change the data in volumes that are `external` or have a `name`: {', '.join(refused)}; "

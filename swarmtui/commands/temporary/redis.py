@@ -88,7 +88,7 @@ def spared_redis_files(file: ClusterFile, project: Path) -> set[Path]:
         command_line = " ".join(spec.task_template.container_spec.args)
         if name not in isolated and not spec.task_template.is_container and _PROGRAM.search(command_line):
             return set()  # this one may use the same files
-    return {path for server in isolated.values() for path in server.files}
+    return {*server.files for server in isolated.values()}
 
 
 def shared_redis_files(file: ClusterFile, project: Path) -> dict[str, frozenset[Path]]:

@@ -108,7 +108,7 @@ async def _network_name_notes(engine: Engine, manifest: Manifest, services: Coll
 
 
 async def _container_name_notes(engine: Engine, manifest: Manifest, services: Collection[ServiceSpec]) -> list[str]:
-    wanted_names = {name for service in services for name in _container_names(service, manifest)}
+    wanted_names = {*_container_names(service, manifest) for service in services}
     if not wanted_names:
         return []
     taken_names = set[str]()

@@ -115,4 +115,4 @@ def _raise_if_failed(services: Iterable[Service], tables: TableSnapshot, lookup:
 
 
 def _tasks_of(services: Iterable[Service], lookup: RecordLookup) -> list[Task]:
-    return [task for service in services for task in lookup.tasks(service.id)]
+    return [*lookup.tasks(service.id) for service in services]

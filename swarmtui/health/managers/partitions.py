@@ -39,7 +39,7 @@ def complete_sides(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tup
     named_groups = [tuple(group) for group in groups if group]
     if not named_groups:
         return ()
-    mentioned = {name for group in named_groups for name in group}
+    mentioned = {*group for group in named_groups}
     other_nodes = tuple(name for name in nodes if name not in mentioned)
     if not other_nodes:
         return tuple(named_groups)

@@ -75,7 +75,7 @@ class PortOutages:
         task = history.task
         if history.is_new or history.is_unknown or task.job_iteration or not is_running(task):
             return
-        replaced = {number for port in self._new_own_ports() for number in self._replaced_by(port)}
+        replaced = {*self._replaced_by(port) for port in self._new_own_ports()}
         for number, outage in self._by_port.items():
             if outage and number not in replaced and history.polled_at >= outage.since + RELOAD_S:
                 connections = self._port(number).facts.connections

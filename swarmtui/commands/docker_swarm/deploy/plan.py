@@ -194,9 +194,7 @@ def _check_pruned_ports(plan: DeployPlan) -> None:
     for key, service in plan.tables["services"].items():
         if not plan.stages_after(plan.full_name(key)):
             continue
-        for owner in sorted(
-            {owner for port in service.get("ports", ()) for owner in _conflicting_owners(port, owners)}
-        ):
+        for owner in sorted({*_conflicting_owners(port, owners) for port in service.get("ports", ())}):
             plan.errors.append(
                 f"{key}: it takes a port from {owner}, which is pruned only at the last stage; "
                 f"first remove that with: swarmtui service rm {owner}; or {AT_ONCE_ADVICE}"

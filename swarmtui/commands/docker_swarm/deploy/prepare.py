@@ -230,7 +230,7 @@ def _build_report(
             plan.warnings.append(
                 f"{diff.name}: Docker Engine {context.swarm.info.version} is too old for {fields}, and ignores it"
             )
-    plan.warnings += [text for spec in specs for text in placement_warnings(spec, deployed.nodes.values())]
+    plan.warnings += [*placement_warnings(spec, deployed.nodes.values()) for spec in specs]
     changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
     conversions = defaultdict[str, list[str]](list)
     for conversion in plan.conversions:

@@ -129,7 +129,7 @@ def plan_secrets_and_configs(
     new_values = []
     relabelled = []
     names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same value
-    plan.warnings += [text for kind in KINDS for text in _outdated_external_warnings(plan, kind)]
+    plan.warnings += [*_outdated_external_warnings(plan, kind) for kind in KINDS]
     for source in sources:
         with collect_rejection(plan.errors):
             value = _declared_value(plan, source, reader.read(source), cluster_id)

@@ -26,7 +26,7 @@ def choose_place(service: Service, nodes: Collection[Node], tasks: Collection[Ta
     """Choose the newest task that has had a container, preferring one that runs. Raises CommandFailed."""
     local = local_volumes(service.spec)
     volumes = ", ".join(sorted(volume.source for volume in local))
-    labelled_keys = {key for node in nodes for key in volumes_of(node)}
+    labelled_keys = {*volumes_of(node) for node in nodes}
     pins = tuple(volume.key for volume in volumes_to_pin(service.spec) if volume.key in labelled_keys)
     suitable = (node for node in nodes if meets_placement(node, service.spec.task_template.placement))
     allowed = {node.id: node for node in suitable if all(has_volume(node, key) for key in pins)}

@@ -48,7 +48,7 @@ async def survey_volumes(swarm: DockerSwarm, specs: Sequence[ServiceSpec], also_
 
 
 async def review_losses(swarm: DockerSwarm, pins: PinPlan, changes: Sequence[TaskChange]) -> Findings:
-    images = await read_image_volumes(swarm, [task for change in changes for task in change.ended])
+    images = await read_image_volumes(swarm, [*change.ended for change in changes])
     return sum((find_losses(change, pins, images) for change in changes), Findings())
 
 

@@ -136,7 +136,7 @@ class WrongServerWatch:
         """Without `sock_diag`, only a poll can tell whether they are taken."""
         tasks = self._view().tasks
         service_ids = dict.fromkeys(task.service_id for task in tasks.with_ports)  # a successor may have no port
-        ports = ports_of_failed_tasks([task for id in service_ids for task in tasks.of_service(id)])
+        ports = ports_of_failed_tasks([*tasks.of_service(id) for id in service_ids])
         if ports and sock_diag.is_available():
             with suppress(OSError):
                 held_ports = {listener.port for listener in sock_diag.listeners()}
