@@ -47,6 +47,6 @@ def run_pytest(directory: Path, tests: str, *arguments: str, files: dict[str, st
     print(done.stdout, done.stderr)
     assert list(directory.glob("state/swarmtui/temporary/*/")) == []
     cases = list(ElementTree.parse(directory / "report.xml").iter("testcase"))
-    problems = {case.attrib["name"]: one.attrib["message"] for case in cases for one in case}
+    problems = {case.attrib["name"]: one.text for case in cases for one in case}
     clusters = dict(line.split() for line in (directory / "clusters").read_text().splitlines())
     return Run(done.stdout, problems, sum(len(case) == 0 for case in cases), clusters)
