@@ -185,6 +185,21 @@ def test_invalid_yaml_is_reported_with_its_cause(text: str, sentence: str) -> No
     assert sentence in refusal(text)
 
 
+def test_a_kind_of_check_under_x_swarmtui_replaces_the_test() -> None:
+    file = project(
+        """
+        services:
+          web:
+            image: box
+            ports: ["8000:8000"]
+            healthcheck: {test: /code/check.sh, retries: 7}
+            x-swarmtui: {command: python app.py, healthcheck: {http: /ready}}
+        """
+    )
+    check = file.services["web"].task_template.container_spec.healthcheck
+    assert ("/ready" in check.test[-1], check.retries) == (True, 7)
+
+
 def test_a_command_under_x_swarmtui_turns_a_container_into_a_process() -> None:
     file = project(
         """

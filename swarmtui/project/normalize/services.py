@@ -34,6 +34,7 @@ from swarmtui.project.normalize.providers import is_only_provided, without_depen
 
 ALL_PROFILES = "*"
 
+_OWN_CHECKS = ("http", "tcp", "output")
 _CONTAINER_KEYS = ("image", "build", "runtime")
 _ESCAPED_PORT = re.compile(r"(?<!\$)\$\$(?=PORT\b|\{PORT\})")
 _COMMANDS = ("command", "entrypoint")
@@ -157,6 +158,10 @@ def _merge_x_swarmtui(service: Located) -> Located:
         service = service.without(*_COMMANDS, "working_dir")
         if not is_cluster_file(service.source):
             service = service.without(*_CONTAINER_KEYS)
+    check = service.get("healthcheck")
+    later_check = extension.get("healthcheck")
+    if check is not None and later_check is not None and any(key in later_check.table() for key in _OWN_CHECKS):
+        service = service.with_value({**service.table(), "healthcheck": check.without("test")})  # it is for Compose
     ports = service.get("ports")
     later_ports = extension.get("ports")
     if (ports or later_ports) and not is_cluster_file(service.source):
