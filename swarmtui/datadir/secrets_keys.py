@@ -19,12 +19,20 @@ from swarmtui.datadir.user_state import user_key_path
 from swarmtui.storage.files import REAL, replace_file
 from swarmtui.storage.secrets_key import KEY_FILE, Keyring, SecretsKey
 from swarmtui.util import file_status
+lazy from swarmtui.storage.sealer import NO_SEALER, Sealer
 
 
 def find_keys(layout: Layout) -> Keyring:
     """Return the keys of the running cluster, or else those that its next start would have. Raises OSError."""
     in_use = Keyring.read(layout.authority)
     return in_use if in_use.keys else collect_keys(layout)
+
+
+def read_sealer(directory: Path) -> Sealer:
+    """Return the sealer for the files that commands keep in this `.swarmtui/`."""
+    with suppress(OSError):  # The cluster's start reports a damaged key.
+        return Sealer(find_keys(Layout(directory)))
+    return NO_SEALER
 
 
 def collect_keys(layout: Layout) -> Keyring:

@@ -10,17 +10,16 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.datadir.markers.given.record import AppliedService, Given, KeptFiles, Reading
 lazy from swarmtui.datadir.private_files import provide_private_files
-lazy from swarmtui.datadir.secrets_keys import find_keys
-lazy from swarmtui.storage.sealer import NO_SEALER, Sealer
+lazy from swarmtui.datadir.secrets_keys import read_sealer
 
 
 def seal_given(directory: Path, given: Given) -> Given:
     if not given.readings and not _has_texts(given.kept_files):
         return given
-    if _has_texts(given.kept_files) and not _read_sealer(directory).has_key:
+    if _has_texts(given.kept_files) and not read_sealer(directory).has_key:
         with suppress(UnreadableCluster):  # The key is lost, and the host has yet to make a new one.
             provide_private_files(Layout(directory), read_manifest(directory))
-    seal = _read_sealer(directory).seal_text
+    seal = read_sealer(directory).seal_text
     kept_files = given.kept_files and _with_texts(given.kept_files, seal)
     readings = tuple(_with_digests(reading, seal) for reading in given.readings)
     return attrs.evolve(given, kept_files=kept_files, readings=readings)
@@ -28,19 +27,13 @@ def seal_given(directory: Path, given: Given) -> Given:
 
 def open_kept_files(directory: Path, files: KeptFiles) -> KeptFiles:
     """A text whose key is lost stays sealed."""
-    return _with_texts(files, _read_sealer(directory).open_text) if _has_texts(files) else files
+    return _with_texts(files, read_sealer(directory).open_text) if _has_texts(files) else files
 
 
 def open_readings(directory: Path, readings: tuple[Reading, ...]) -> tuple[Reading, ...]:
     """A digest whose key is lost stays sealed, and so equals no other."""
-    sealer = _read_sealer(directory)
+    sealer = read_sealer(directory)
     return tuple(_with_digests(reading, sealer.open_text) for reading in readings)
-
-
-def _read_sealer(directory: Path) -> Sealer:
-    with suppress(OSError):  # The cluster's start reports a damaged key.
-        return Sealer(find_keys(Layout(directory)))
-    return NO_SEALER
 
 
 def _has_texts(files: KeptFiles | None) -> bool:

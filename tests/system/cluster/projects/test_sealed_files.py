@@ -1,7 +1,8 @@
-"""A piped file may come from a program that decrypts it, so its text is sealed too."""
+"""What commands keep in the project is sealed like the log: the text of a piped file, and the last run's records."""
 
 import shutil
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -10,10 +11,14 @@ from tests.system.cluster.real_cluster import RealCluster
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
-FILE = "services: {web: {command: sleep 300, environment: {PASSWORD: made-up-password}}}"
+FILE = "services: {web: {command: sh -c 'echo started; sleep 300', environment: {PASSWORD: made-up-password}}}"
 
 
-def test_the_text_is_sealed_and_is_asked_for_again_without_the_key(cluster: RealCluster, tmp_path_factory) -> None:
+def files_with_password(cluster: RealCluster) -> list[Path]:
+    return [path for path in cluster.data.rglob("*") if path.is_file() and b"made-up" in path.read_bytes()]
+
+
+def test_a_piped_text_is_sealed_and_is_asked_for_again_without_the_key(cluster: RealCluster, tmp_path_factory) -> None:
     def up_with_pipe() -> None:
         command = [*cluster.command, "-f", "-", "up", "-d"]
         options = {"cwd": cluster.directory, "env": cluster.environment, "timeout": PATIENCE_S}
@@ -23,7 +28,7 @@ def test_the_text_is_sealed_and_is_asked_for_again_without_the_key(cluster: Real
     cluster.environment["XDG_STATE_HOME"] = str(state)
     up_with_pipe()
     cluster.run("down")
-    assert not [path for path in cluster.data.rglob("*") if path.is_file() and b"made-up" in path.read_bytes()]
+    assert files_with_password(cluster) == []
     cluster.run("up", "-d")
     cluster.run("down")
 
@@ -31,3 +36,11 @@ def test_the_text_is_sealed_and_is_asked_for_again_without_the_key(cluster: Real
     assert "pass the file again" in cluster.run("up", "-d", expect=1).stderr
     up_with_pipe()
     assert cluster.run("exec", "web", "printenv", "PASSWORD").stdout == "made-up-password\n"
+
+
+def test_the_records_of_the_last_run_are_sealed(cluster: RealCluster) -> None:
+    (cluster.directory / "compose.yaml").write_text(FILE.replace("}}}", "}}, job: {command: x, depends_on: [web]}}"))
+    cluster.run("run", "job", "true")
+    assert (cluster.data / "exited").exists()
+    assert files_with_password(cluster) == []
+    assert "started" in cluster.run("logs", "web").stdout
