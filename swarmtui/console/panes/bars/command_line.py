@@ -35,7 +35,7 @@ class CommandLine(Horizontal):
     class Entered(Message):
         """Enter was pressed. The filter's `/` sends this only if it `is_private`: typed while the screen was hidden."""
 
-        def __init__(self, text: str, sign: str, *, is_private: bool) -> None:
+        def __init__(self, text: str, sign: str = ":", *, is_private: bool = False) -> None:
             super().__init__()
             self.is_private = is_private
             self.sign = sign
