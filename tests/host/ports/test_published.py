@@ -37,7 +37,7 @@ async def test_a_task_that_listens_on_ipv6_only_is_reached() -> None:
         assert await web.get() == b"one"
 
 
-@linux_only
+@linux_only("a listener on an interface that does not exist")
 async def test_a_port_is_held_but_refuses_its_callers_until_the_service_has_listened_once() -> None:
     async with published_service(is_new=True) as web:
         web.add_task(1, free_port())
