@@ -6,11 +6,10 @@ Handlers import their own dependencies lazily, so that these do not delay the fi
 import asyncio
 import contextlib
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import Any, ClassVar
 
 from rich.console import RenderableType
 from textual import events, on
-from textual.actions import ActionParseResult
 from textual.binding import Binding, BindingType
 from textual.message import Message
 from textual.widgets import Input
@@ -47,17 +46,14 @@ from swarmtui.console.share.private_commands import PROMPT_REFUSAL, WRITE_REFUSA
 from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_diff import ScreenDiff
-from swarmtui.console.terminal.textual_internals import rebind
+from swarmtui.console.terminal.textual_internals import Action, rebind
 from swarmtui.console.theme_switcher import ThemeSwitcher
 from swarmtui.console.theming import VARIABLE_DEFAULTS
 from swarmtui.console.view import View
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.grammar import UsageProblem
 from swarmtui.objects.manifest import Manifest
-lazy from swarmtui.interpreter.typed_line import split_commands
-
-if TYPE_CHECKING:
-    from swarmtui.interpreter.typed_line import TypedCommand
+lazy from swarmtui.interpreter.typed_line import TypedCommand, split_commands
 
 PAINT_INTERVAL_S = 0.1
 FIRST_FRAME_S = 0.5  # the first frame is assumed to be on screen this long after mounting
@@ -273,7 +269,7 @@ class ConsoleApp(ShareableApp):
             return not (is_typing or isinstance(self.screen, StopOrLeave) or self.screen.get_selected_text())
         return super().check_action(action, parameters)
 
-    async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
+    async def run_action(self, action: Action, *args: Any, **options: Any) -> bool:
         """Run an action, or refuse it if this kind of cluster lacks it. Aliases and custom keys also pass here."""
         # `check_action("submit")` is false while a dialog or the input line is open, which then gets the key.
         if action in unavailable_actions(self.state.model.capabilities) and self.check_action("submit", ()):

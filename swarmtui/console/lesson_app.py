@@ -7,12 +7,11 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar, Self
+from typing import Any, ClassVar, Self
 
 import attrs
 import trio
 from textual import on
-from textual.actions import ActionParseResult
 from textual.binding import Binding, BindingType
 from textual.events import Ready
 from textual.widgets import Input
@@ -48,6 +47,7 @@ from swarmtui.console.panes.teaching.message_pane import MessagePane
 from swarmtui.console.share.app import HIDE_KEY_BYTE
 from swarmtui.console.share.private_commands import PrivateCommands
 from swarmtui.console.terminal.running import run_on_terminal
+from swarmtui.console.terminal.textual_internals import Action
 from swarmtui.console.terminal.typed_ahead import take_typed_keys
 from swarmtui.console.view import View
 from swarmtui.interpreter.answer import Answer
@@ -57,9 +57,7 @@ from swarmtui.lessons.course import Course, Page, Turn
 from swarmtui.lessons.lesson import LIVE_PANE, PANES, Lesson, LessonStep, split_client
 from swarmtui.lessons.progress import mark_finished
 from swarmtui.objects.manifest import Manifest
-
-if TYPE_CHECKING:
-    from swarmtui.console.share.presenter import Share
+lazy from swarmtui.console.share.presenter import Share
 
 CONNECT_TIMEOUT_S = 10.0
 SETTLE_S = 0.5  # for the console to catch up with the cluster, before a page that is turned by itself keeps its picture
@@ -256,7 +254,7 @@ class LessonApp(ConsoleApp):
         is_own = action in ("turn_page", "hint", "restart", "next_lesson")
         return super().check_action("show_pane" if is_own else action, parameters)
 
-    async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
+    async def run_action(self, action: Action, *args: Any, **options: Any) -> bool:
         if action in CHANGING_ACTIONS and self.check_action("submit", ()):
             self._browse_to_newest()  # the student must see the effect
         return await super().run_action(action, *args, **options)

@@ -2,7 +2,7 @@
 
 import asyncio
 import math
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import Any, ClassVar
 
 from textual.binding import Binding, BindingType
 
@@ -22,9 +22,7 @@ from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.running import run_on_terminal
 from swarmtui.console.terminal.screen_files import save_screen, screen_text
 from swarmtui.objects.manifest import Manifest
-
-if TYPE_CHECKING:
-    from swarmtui.console.share.presenter import Share
+lazy from swarmtui.console.share.presenter import Share
 
 
 class ReplayDispatcher(CommandDispatcher):

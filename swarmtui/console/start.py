@@ -13,13 +13,11 @@ import sys
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from swarmtui.commands.framework.follow_ups import OpenDockerConsole
-    from swarmtui.commands.framework.up_behind_console import RestOfUp
-    from swarmtui.console.backend import Backend
-    from swarmtui.console.share.presenter import Share
+lazy from swarmtui.commands.framework.follow_ups import OpenDockerConsole
+lazy from swarmtui.commands.framework.up_behind_console import RestOfUp
+lazy from swarmtui.console.backend import Backend
+lazy from swarmtui.console.share.presenter import Share
 
 # These thresholds halve garbage collection time. A higher first threshold would delay key presses.
 COLLECT_AFTER = (5_000, 1, 50)

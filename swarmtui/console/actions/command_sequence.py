@@ -1,7 +1,6 @@
 """Runs a `:` line that has several commands, as in `a; b && c`, and shows their results together."""
 
 from collections.abc import Awaitable, Callable, Sequence
-from typing import TYPE_CHECKING
 
 from swarmtui.console.actions.console_commands import QUIT_COMMANDS
 from swarmtui.console.actions.context import KeyContext
@@ -9,9 +8,7 @@ from swarmtui.console.actions.dispatch import CommandDispatcher, CommandResult
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.modals.text import TextPage
 from swarmtui.interpreter.answer import Answer
-
-if TYPE_CHECKING:
-    from swarmtui.interpreter.typed_line import TypedCommand
+lazy from swarmtui.interpreter.typed_line import TypedCommand
 
 RunConsoleCommand = Callable[[Sequence[str]], Awaitable[Answer | None]]
 """Runs a command that the console implements itself, such as `theme`. It returns None for any other."""

@@ -5,7 +5,6 @@ These are pure functions. A key changes the cluster only through a command that 
 
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING
 
 import attrs
 
@@ -20,9 +19,7 @@ from swarmtui.objects.faults.fault_kinds import FAULT_KINDS, FaultKind, traits_o
 from swarmtui.objects.killed_tasks import services_left_down, start_advice
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import Availability
-
-if TYPE_CHECKING:
-    from swarmtui.commands.framework.effects import PredictedEffect
+lazy from swarmtui.commands.framework.effects import PredictedEffect
 
 SHORT_FORMS = ("scale", "rollback")  # `service` subcommands that can be typed without `service`
 PARTITION_SEPARATOR = "/"

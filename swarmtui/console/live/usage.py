@@ -1,7 +1,6 @@
 """Measures the CPU and memory of the running tasks, as `stats` does. Each measurement reads all processes."""
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING
 
 import trio
 
@@ -12,10 +11,8 @@ from swarmtui.console.model.observations import TaskUsage, UsageSeen
 from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import TaskState
-
-if TYPE_CHECKING:
-    from swarmtui.commands.framework.machine_api import Machine
-    from swarmtui.inspection.usage import Usage
+lazy from swarmtui.commands.framework.machine_api import Machine
+lazy from swarmtui.inspection.usage import Usage
 
 FIRST_PAUSE_S = 0.5
 PAUSE_S = 2.0

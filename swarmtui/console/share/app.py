@@ -1,7 +1,7 @@
 """Provides the base class of applications that accept `--share`."""
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, ClassVar
+from typing import ClassVar
 
 from textual import on
 from textual.binding import Binding, BindingType
@@ -12,10 +12,7 @@ from textual.screen import Screen
 from swarmtui.console.drawing.emoji_width import PLAIN_EMOJI
 from swarmtui.console.terminal.sixteen_colours import filters_for_terminal
 from swarmtui.console.terminal.textual_internals import BaseApp, rebind
-lazy from swarmtui.console.share.presenter import ShareBar
-
-if TYPE_CHECKING:
-    from swarmtui.console.share.presenter import Share
+lazy from swarmtui.console.share.presenter import Share, ShareBar
 
 HIDE_KEY = "ctrl+o"
 HIDE_KEY_BYTE = b"\x0f"

@@ -9,6 +9,7 @@ from rich.console import RenderableType
 from textual import events
 from textual._compositor import ChopsUpdate, CompositorUpdate
 from textual._context import active_message_pump
+from textual.actions import ActionParseResult
 from textual.app import App
 from textual.binding import Binding
 from textual.drivers.linux_driver import LinuxDriver
@@ -30,6 +31,9 @@ __all__ = ["ChopsUpdate", "CompositorUpdate"]
 # Both count turns of the event loop.
 QUIET_TURNS = 3  # without a message; enough for a worker to start, or to receive a dialog's result
 INPUT_TURNS_MAX = 200  # a widget that stays busy must not block the keyboard
+
+# Textual's alias is a string, so this union must not be evaluated, as it would be in a callback's signature.
+type Action = str | ActionParseResult
 
 
 class BaseApp(App[int]):
