@@ -209,8 +209,12 @@ def _why_ports_are_not_known(verdict: ServiceVerdict, poll: HealthPoll) -> str:
         return f"{name} does not answer on its port"
     # The host may learn of a new task after the managers. One that it never reports is not held against it.
     new_tasks = (task for task in verdict.tasks if is_running(task) and is_younger(task, LISTEN_TIMEOUT_S, poll.time))
-    if any(is_server(task) and declared_ports(task) and task.id not in reported_ids for task in new_tasks):
+    if any(declared_ports(task) and task.id not in reported_ids for task in new_tasks):
         return describe_unchecked_ports(name)
+    # A Procfile's line that has listened must listen again, even if the file does not show that it is a server.
+    reopening_ids = {ports.task_id for ports in host.task_ports or () if ports.has_listened and ports.is_starting}
+    if any(task.id in reopening_ids and not is_server(task) for task in verdict.tasks):
+        return f"{name} does not listen yet, as it did before"
     closed = (published.port for published in host.published if published.service == name and not published.listening)
     return next((f"port {port} of {name} is not listening" for port in closed), "")
 

@@ -71,6 +71,21 @@ async def test_python_runs_the_checks_again_and_fails_at_once_if_waiting_cannot_
 
 
 @simulated
+async def test_a_line_that_has_listened_must_listen_again_after_a_restart(world):
+    servers = Servers(world)
+    world.write("Procfile", "api: sh server.sh retries\nworker: sleep infinity")
+    await world.must("up --wait")
+    await trio.sleep(5)
+    servers.is_broken = True
+    world.write(".env", "BAD=1")
+    assert "nothing is listening" in await world.must_fail("up --wait")
+    assert "nothing is listening" in await python_verdict(world)
+    servers.is_broken = False
+    world.write(".env", "BAD=0")
+    await world.must("up --wait")
+
+
+@simulated
 async def test_a_line_with_port_in_its_command_must_not_exit(world):
     Servers(world).quits_at_start = True
     world.write("Procfile", "api: sh server.sh retries $PORT\nassets: true")
