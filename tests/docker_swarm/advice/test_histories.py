@@ -74,7 +74,7 @@ def wait_for_update_to_end(operator):
     eventually(lambda: not is_a_task_stopping(operator), "the replaced tasks to stop")
 
 
-@pytest.mark.parametrize("history", filter(ends_with_second_failure, short_histories()), ids="-".join)
+@pytest.mark.parametrize("history", list(filter(ends_with_second_failure, short_histories())), ids="-".join)
 def test_the_advice_after_two_failures_brings_the_good_release_back(operator, history):
     eventually(lambda: not healthy_count(operator), "the tasks of the last test to stop")
     releases = releases_of(history)

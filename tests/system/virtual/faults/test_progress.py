@@ -68,7 +68,7 @@ def test_the_cluster_survives_a_sample_of_the_pairs_of_faults(case):
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("case", pair_cases(seed=2), ids=str)
+@pytest.mark.parametrize("case", list(pair_cases(seed=2)), ids=str)
 def test_the_cluster_survives_every_pair_of_faults(case):
     check(case)
 
