@@ -19,6 +19,7 @@ from swarmtui.health.ports.closed import closed_port_trouble
 from swarmtui.health.time_limits import stated_time_s
 from swarmtui.objects.health import is_paused, is_running_but_not_healthy, seconds_in_state
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.servers import is_server
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
@@ -61,4 +62,7 @@ def is_down(task: Task, services: Sequence[Service], host: HostReport) -> bool:
         return False
     if task.status.state is TaskState.STARTING:
         return bool(task.status.health) and is_running_but_not_healthy(task)
+    if not is_server(task):  # a Procfile's line may have closed the port that it once opened
+        reports = (ports for ports in host.task_ports or () if ports.task_id == task.id)
+        return any(ports.is_failing and not ports.listeners and not ports.taken for ports in reports)
     return closed_port_trouble(task, services, host) is not None

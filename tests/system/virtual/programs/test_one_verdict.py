@@ -80,8 +80,10 @@ async def test_a_line_that_has_listened_must_listen_again_after_a_restart(world)
     world.write(".env", "BAD=1")
     assert "nothing is listening" in await world.must_fail("up --wait")
     assert "nothing is listening" in await python_verdict(world)
+    (broken,) = world.running("api")
+    await world.must_fail("up --wait")
+    assert world.running("api") != [broken], "its reloader may have missed a repair"
     servers.is_broken = False
-    world.write(".env", "BAD=0")
     await world.must("up --wait")
 
 
