@@ -99,7 +99,7 @@ def test_a_typed_key_is_followed_unless_the_screen_is_hidden_from_the_viewers(ui
         app.share = SimpleNamespace(is_hidden=False)
         for is_hidden, line in ((False, "kv get colour"), (True, "kv get password"), (False, "node ls")):
             app.share.is_hidden = is_hidden
-            app.on_command_line_entered(CommandLine.Entered(line))
+            app.on_command_line_entered(CommandLine.Entered(line, is_private=is_hidden))
             await settle(app, pilot)
         cluster.follow_key.assert_awaited_once_with("colour")
 
