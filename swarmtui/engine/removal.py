@@ -52,9 +52,9 @@ async def remove_containers(
         # A TASK label means that the container is from `swarmtui run`, so its anonymous volumes are removed too.
         remove_container = partial(engine.remove, with_volumes=TASK in labels)
         containers = list(filter(where, await engine.list_containers(labels)))
+        kept = [container for container in containers if keep_reusable and is_reusable(container)]
         if keep_stopped:
             containers = [container for container in containers if container["State"] != "exited"]
-        kept = [container for container in containers if keep_reusable and is_reusable(container)]
         container_ids = [container["Id"] for container in containers if container not in kept]
         async with trio.open_nursery() as nursery:
             for container in kept:

@@ -1,7 +1,8 @@
 """Names the stopped containers that a cluster keeps.
 
-A stopped container gives up its Compose-style name, so that Docker Compose can start the same project. One that no task
-can reuse is *set aside*: it keeps its files until `down`. Labels cannot be changed, so its name records that.
+When its node ends, a container gives up its Compose-style name, so that Docker Compose can start the same project.
+One that no task can reuse is *set aside*: it keeps its files until `down`. Labels cannot be changed, so its name
+records that.
 """
 
 from contextlib import suppress

@@ -36,7 +36,7 @@ from swarmtui.datadir.layout import NodeLayout
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, LINK, NODE, RUN, SETTINGS, SLOT, slot_key
 from swarmtui.engine.responses import Json
-from swarmtui.engine.stopped_names import give_up_name, is_set_aside, set_aside
+from swarmtui.engine.stopped_names import is_set_aside, set_aside
 from swarmtui.engine.virtual_machine import wait_for_release
 from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.records import Task
@@ -149,9 +149,6 @@ class StoppedContainers:
         if started and may_keep and not running:
             set_aside_emptied(plan.directory / SECRETS_NAME, started.emptied_secrets)
             started.stopped_id = container
-            for stopped in in_slot:
-                if stopped["Id"] == container:
-                    await give_up_name(engine, stopped)
             return
         await engine.remove(container)
         if running:  # After a failed update, the old container gets its name back.
