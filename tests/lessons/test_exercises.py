@@ -207,9 +207,9 @@ async def test_a_lesson_says_what_it_needs_and_goes_on_once_it_has_that(world: W
 async def test_an_exercise_goes_on_when_a_busy_host_answers_late(world: World, monkeypatch):
     report = CallHandlers._report
 
-    async def late_report(answers):
+    async def late_report(answers, call):
         await trio.sleep(1.5)
-        return await report(answers)
+        return await report(answers, call)
 
     async with virtual_lesson(world, "spare-managers") as sitting:
         kill_two, heal_and_demote, _ = sitting.lesson.steps
