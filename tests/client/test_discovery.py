@@ -11,6 +11,7 @@ from swarmtui.client import NoCluster, connect
 from swarmtui.client.discovery import (
     CopiedCluster,
     find_cluster,
+    holds_cluster,
     list_clusters,
     read_manifest,
     register_cluster,
@@ -85,18 +86,18 @@ def test_the_argument_overrides_the_variable_which_overrides_the_nearest_cluster
 
 
 @pytest.mark.parametrize("selector", [None, "dev"])
-def test_an_unreadable_own_directory_is_reported(tmp_path, monkeypatch, selector):
+def test_an_unreadable_own_directory_is_reported(tmp_path, selector):
     closed = make_cluster(tmp_path / "dev", "dev")
     with unreadable(closed), pytest.raises(NoCluster) as refused:
         find_cluster(selector, tmp_path if selector else tmp_path / "dev")
     assert str(refused.value) == f"cannot read {closed}: Permission denied; swarmtui created it with chmod 700"
-    if selector is None:
-        monkeypatch.setattr(os, "getuid", lambda: os.geteuid() + 1)
-        with (
-            unreadable(closed),
-            pytest.raises(NoCluster, match="no cluster here"),
-        ):  # another user's directory is ignored
-            find_cluster(None, tmp_path / "dev")
+
+
+def test_another_users_unreadable_directory_is_skipped(tmp_path, monkeypatch):
+    closed = make_cluster(tmp_path / "dev", "dev")
+    monkeypatch.setattr(os, "getuid", lambda: os.geteuid() + 1)
+    with unreadable(closed):
+        assert not holds_cluster(closed)
 
 
 @pytest.mark.parametrize("mode", [0o770, 0o707, 0o777])
