@@ -26,13 +26,22 @@ from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.actions.history_keys import HistoryKeys
 from swarmtui.console.actions.input_line import InputLine
 from swarmtui.console.actions.page_keys import PageKeys
+from swarmtui.console.actions.step_keys import StepKeys
 from swarmtui.console.actions.text_keys import SEARCH, TextKeys
 from swarmtui.console.backend import Backend
 from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.drawing.ink import one_line, shorten, to_ascii
 from swarmtui.console.help_text import help_lines
 from swarmtui.console.keys.commands import KeyTarget
-from swarmtui.console.keys.table import ALIASES, CHANGING_ACTIONS, KEY_BY_ID, KEYS, unavailable_actions
+from swarmtui.console.keys.table import (
+    ALIASES,
+    CHANGING_ACTIONS,
+    KEY_BY_ID,
+    KEYS,
+    STEP_KEYS,
+    TEXT_PANE_ACTIONS,
+    unavailable_actions,
+)
 from swarmtui.console.keys.user_keys import key_hints, load_custom_keys
 from swarmtui.console.layouts import ScreenLayout, initial_layout
 from swarmtui.console.modals.stop_or_leave import StopOrLeave
@@ -65,7 +74,7 @@ MAIN_SCREEN_ACTIONS = frozenset(
         "dev_key", "custom_key", "submit", "pace", "partition", "show_pane", "show_details", "toggle_hold", "filter",
         "show_output", "show_all", "command", "escape", "step_to_event", "to_landmark", "go_to_time", "set_marker",
         "record", "sort", "text_key", "help", "leave", "theme", "explain", "election", "replay_election",
-        "replay_change", "turn_story", "write_colour",
+        "replay_change", "turn_story", "write_colour", "raft_key",
     }
 )  # fmt: skip
 
@@ -94,6 +103,7 @@ class ConsoleApp(ShareableApp):
         *(Binding(key, KEY_BY_ID[id].action, show=False, priority=True) for key, id in ALIASES.items()),
         Binding("pagedown,right,down", "turn_story(1)", show=False, priority=True),
         Binding("pageup,left,up", "turn_story(-1)", show=False, priority=True),
+        *(Binding(keys, action, show=False, priority=True) for keys, action in STEP_KEYS),
         Binding("ctrl+c", "interrupt", "quit", show=False, priority=True),
         Binding("ctrl+l", "redraw", show=False, priority=True),
         Binding("0", "show_pane(0)", "the nodes", id="pane.nodes", show=False, priority=True),
@@ -138,9 +148,10 @@ class ConsoleApp(ShareableApp):
         self._painter = Painter(context, self.choose_default_output, paints_every_tick=self.IS_LESSON)
         self._input_line = InputLine(context, self.theme_switcher)
         self.dispatcher = self.make_dispatcher(context)
-        self._history_keys = HistoryKeys(context, self._input_line.open_with_prompt)
-        self._text_keys = TextKeys(context, self._input_line.open_with_prompt)
         self._page_keys = PageKeys(context)
+        self._step_keys = StepKeys(context)
+        self._history_keys = HistoryKeys(context, self._input_line.open_with_prompt, self._page_keys.explain)
+        self._text_keys = TextKeys(context, self._input_line.open_with_prompt)
         self._colour_keys = ColourKeys(context, self.dispatcher)
         self._change_keys = ChangeKeys(context, self.dispatcher, self._colour_keys, opens_messages=not self.IS_LESSON)
         self.developer_keys = DeveloperKeys(
@@ -264,10 +275,16 @@ class ConsoleApp(ShareableApp):
             return False  # an open dialog or the input line gets the key instead
         if action == "turn_story":
             return self.state.story_player.frame is not None
+        if action == "raft_key":
+            return self._is_on_raft_screen
         if action == "interrupt":  # ctrl+c also cancels the input line, answers its own dialog and copies
             is_typing = self.main_screen.command_line.display
             return not (is_typing or isinstance(self.screen, StopOrLeave) or self.screen.get_selected_text())
         return super().check_action(action, parameters)
+
+    @property
+    def _is_on_raft_screen(self) -> bool:
+        return self.main_screen.facts.shows_messages and self.state.story_player.frame is None
 
     async def run_action(self, action: Action, *args: Any, **options: Any) -> bool:
         """Run an action, or refuse it if this kind of cluster lacks it. Aliases and custom keys also pass here."""
@@ -276,6 +293,10 @@ class ConsoleApp(ShareableApp):
             self.notify(
                 "this key is not available on a Docker swarm" + self.key_hint("app.help", "; {} lists the keys")
             )
+            return True
+        if action in TEXT_PANE_ACTIONS and self.check_action("raft_key", ()):
+            if action == KEY_BY_ID["output.wrap"].action:
+                self.notify(self.key_hint("key.write", "{} writes a colour") or "this key wraps a pane's text")
             return True
         if action in CHANGING_ACTIONS and self.check_action("submit", ()) and self.refuse_if_too_small():
             return True
@@ -345,7 +366,7 @@ class ConsoleApp(ShareableApp):
         self._page_keys.show_explanation()
 
     def action_election(self) -> None:
-        self._page_keys.show_election()
+        self._history_keys.replay_selected_election()
 
     def action_show_all(self) -> None:
         if self.main_screen.current_pane is self.main_screen.output_view:
@@ -426,7 +447,13 @@ class ConsoleApp(ShareableApp):
         self._history_keys.step_to_event(direction)
 
     def action_to_landmark(self, direction: int) -> None:
-        self._history_keys.jump_to_landmark(direction)
+        if self._is_on_raft_screen:
+            self._step_keys.to_landmark(direction)
+        else:
+            self._history_keys.jump_to_landmark(direction)
+
+    def action_raft_key(self, name: str, direction: int) -> None:
+        self._step_keys.handlers[name](direction)
 
     def action_replay_election(self) -> None:
         self._history_keys.replay_election()

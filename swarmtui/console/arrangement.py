@@ -15,7 +15,6 @@ from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TALL, TASKS
 NODES = 0
 WHAT_HAPPENED = 6
 WRITES = 7
-MESSAGES = 8  # only in a lesson
 
 HEADER_AND_KEY_ROWS = 2  # the rows of the screen that the panes cannot use
 WIDE = 116  # minimum width for the wide Raft layout, and for the log or the tasks beside the list of services

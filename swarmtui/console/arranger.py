@@ -21,9 +21,6 @@ class Arranger:
         self.shows_tabs = True
         self._placed_for: PaneNeeds | None = None
 
-    def add_pane(self, pane: FramedPane) -> None:
-        self._panes[pane.NUMBER] = pane
-
     def use_arrangement(self, arrangement: Arrangement, *, shows_tabs: bool) -> None:
         self._arrangement = arrangement
         self.shows_tabs = shows_tabs

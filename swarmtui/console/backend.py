@@ -32,9 +32,6 @@ class Backend(Protocol):
         With `restart`, tasks that are already followed send their earlier output again.
         """
 
-    def follow_messages(self, managers: frozenset[str]) -> None:
-        """Report the Raft messages of exactly these managers. This may be repeated every frame."""
-
     async def run(self, words: Sequence[str]) -> Answer:
         """Run a swarmtui command and return its captured output."""
 
@@ -84,10 +81,6 @@ class LazyBackend:
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         if self._backend is not None:
             self._backend.follow_output(tasks, restart=restart)
-
-    def follow_messages(self, managers: frozenset[str]) -> None:
-        if self._backend is not None:
-            self._backend.follow_messages(managers)
 
     async def run(self, words: Sequence[str]) -> Answer:
         if self._backend is None:

@@ -55,7 +55,7 @@ from swarmtui.console.panes.base.list_pane import ListPane
 from swarmtui.console.panes.event_stream import EventStream
 from swarmtui.console.panes.happened.what_happened import WhatHappenedPane
 from swarmtui.console.panes.nodes.node_cards import has_fresh_election
-from swarmtui.console.panes.nodes.node_strip import NodeStrip, can_show_messages, full_strip_height, strip_heights
+from swarmtui.console.panes.nodes.node_strip import NodeStrip, full_strip_height, strip_heights
 from swarmtui.console.panes.output.output_view import OutputView
 from swarmtui.console.panes.raft_log.log_grid import LogGrid
 from swarmtui.console.panes.services.program_list import program_list_width
@@ -153,12 +153,6 @@ class ClusterScreen(Screen[None]):
         self._hides_services = True
         self.navigation = switched_layout(self.navigation, ScreenLayout.RAFT)
 
-    async def add_pane(self, pane: FramedPane) -> None:
-        """Add a pane that an arrangement can place. The caller shows the views in it."""
-        pane.display = False
-        await self._body.mount(pane)
-        self.arranger.add_pane(pane)
-
     # ------------------------------------------------------------------------------------------------- showing a view
 
     def show(self, view: View) -> None:
@@ -198,7 +192,7 @@ class ClusterScreen(Screen[None]):
         shows_raft = self.navigation.layout is not ScreenLayout.SERVICES or has_several_managers or self.is_swarm
         service = self.service_list.chosen()
         navigation = self.navigation
-        has_lifelines = can_show_messages(view.snapshot, self._panes_size.width)
+        has_steps = view.snapshot.capabilities.shows_raft
         wants_messages = navigation.is_full and navigation.shows_messages and self.current_pane is self.nodes
         self.facts = ScreenFacts(
             current_pane=self.current_pane.NUMBER,
@@ -208,8 +202,8 @@ class ClusterScreen(Screen[None]):
             is_list_beside_output=self._is_list_beside_output,
             is_full=navigation.is_full,
             shows_raft_layout=navigation.layout is ScreenLayout.RAFT,
-            can_show_messages=has_lifelines,
-            shows_messages=has_lifelines and wants_messages,
+            can_show_messages=has_steps,
+            shows_messages=has_steps and wants_messages,
             key_hint=self._key_hint,
         )
         for widget in (self.status, *self._focusable.values(), self.key_bar):
@@ -304,8 +298,10 @@ class ClusterScreen(Screen[None]):
         remove_empty_toasts(self)
 
     def _draw_time_bar(self, view: View) -> None:
-        self.set_class(view.time is not None, "-held")
-        self.set_class(view.time is not None and view.time.is_past, "-past")
+        # The Raft screen needs all rows, and its header and its keys say that it is paused.
+        time = None if self.facts.shows_messages and view.story is None else view.time
+        self.set_class(time is not None, "-held")
+        self.set_class(time is not None and time.is_past, "-past")
         self.time_bar.show(view)
         if (title := frame_title(view)) != self._frame_title:
             self._frame_title = title
@@ -403,7 +399,7 @@ class ClusterScreen(Screen[None]):
             self.show_pane(self.navigation.latest_list)
 
     def next_full_screen(self) -> None:
-        """Toggle the full screen. The nodes have two: one with their messages, and one with all tasks."""
+        """Toggle the full screen. The nodes have two: the Raft screen, and one with all tasks."""
         if self.current_pane is self.nodes and self.facts.can_show_messages:
             self.navigation = next_full_screen_of_nodes(self.navigation)
             self.show_again()

@@ -25,8 +25,8 @@ class ScreenFacts:
     is_list_beside_output: bool = False  # whether the keys that page through the list of services scroll its output
     is_full: bool = False  # whether the current pane fills the screen
     shows_raft_layout: bool = False
-    can_show_messages: bool = False  # whether several managers have cards, below which their messages can be drawn
-    shows_messages: bool = False
+    can_show_messages: bool = False  # whether the cluster has Raft steps
+    shows_messages: bool = False  # whether the Raft screen is open
     key_hint: KeyHints = DEFAULT_HINTS
 
 

@@ -37,13 +37,13 @@ from swarmtui.console.lesson_view import (
     as_earlier_page,
     hide_earlier_votes,
     hide_health_warnings,
+    passage_finder,
     show_timers_to_scale,
 )
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.live.trio_host import TrioStopped
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.panes.teaching.lesson_panel import ClientPicture, LessonPanel
-from swarmtui.console.panes.teaching.message_pane import MessagePane
 from swarmtui.console.share.app import HIDE_KEY_BYTE
 from swarmtui.console.share.private_commands import PrivateCommands
 from swarmtui.console.terminal.running import run_on_terminal
@@ -149,13 +149,12 @@ class LessonApp(ConsoleApp):
         super().__init__(manifest, backend, **options)
         self._referee = referee or Referee(player)
         self.panel = LessonPanel(self.course, player, self._referee, self.key_hint, notes=notes)
-        self.message_pane = MessagePane(id="messages")
         self.sequel: Sequel | None = None
         self._earlier_answers = answers
         self._pictures: dict[int, PagePicture] = {}  # as each page was when it was turned, by its index
         self._pane = RAFT  # the pane that the lesson selected last
         self._is_filtered = False
-        self._is_live = False  # whether the last page opened the messages in flight
+        self._shows_steps = False  # whether the last page opened the Raft screen
         if not lesson.cluster.services:  # a single manager would otherwise open on the empty list of services
             self.main_screen.hide_services()
         self._player = player
@@ -186,7 +185,6 @@ class LessonApp(ConsoleApp):
     async def _begin_lesson(self) -> None:
         await self.main_screen.mount(self.panel, after=self.main_screen.status)
         await self.main_screen.mount(self.panel.client, self.panel.keys)
-        await self.main_screen.add_pane(self.message_pane)
         self._show_page()
         if self._earlier_answers:
             self.panel.begin_steps()
@@ -212,7 +210,6 @@ class LessonApp(ConsoleApp):
             picture = self._earlier_picture
             client = picture.client if picture else self.panel.client_picture()
             self.panel.show(view, client, self.main_screen.target)
-            self.message_pane.show(view)
 
     @property
     def _earlier_picture(self) -> PagePicture | None:
@@ -238,11 +235,10 @@ class LessonApp(ConsoleApp):
         shows_alarms = self.course.lesson.alarms or is_over
         self.main_screen.status.set_shows_health(shows_alarms)
         messages = self.course.page.messages
-        self.message_pane.set_messages(messages)
+        self.main_screen.nodes.show_only_topic(passage_finder(messages) if messages else None)
         place_panes = partial(
             arrange_lesson,
             shows_what_happened=shows_alarms,
-            topic=messages.topic if messages else None,
             puts_nodes_first=self._page_pane == NODES,
         )
         self.main_screen.arranger.use_arrangement(place_panes, shows_tabs=is_over or self.course.lesson.is_exercise)
@@ -412,18 +408,19 @@ class LessonApp(ConsoleApp):
         page = self.course.page
         if self._is_filtered:
             self.main_screen.panes[self._pane].set_filter("")
-        if self._is_live and self.course.pane != LIVE_PANE:
+        shows_steps = page.messages is not None or self.course.pane == LIVE_PANE
+        if self._shows_steps and not shows_steps:
             self.main_screen.show_pane(NODES)  # which ends the full screen
-        self._is_live = self.course.pane == LIVE_PANE
+        self._shows_steps = shows_steps
         pane = self._page_pane
         if pane == NODES:
             pane = RAFT  # it stays below the nodes if there is room
             if self.main_screen.current_pane is self.main_screen.log_grid:
                 self.main_screen.show_pane(NODES)
-        if page.pane or page.messages or pane != self._pane:
+        if page.pane or pane != self._pane:
             self._pane = pane
             self.main_screen.show_pane(self._pane, focus=False)
-        if self._is_live:
+        if shows_steps:
             self.main_screen.open_messages()
         self._is_filtered = bool(page.filter)
         if self._is_filtered:

@@ -1,6 +1,6 @@
 """Hides the panes and warnings that a lesson does not need."""
 
-import copy
+from functools import partial
 
 import attrs
 from msgspec.structs import replace
@@ -10,7 +10,6 @@ from swarmtui.console.arrangement import (
     ARROW_ROWS,
     BRIEF_CHART_ROWS,
     LIST_ROWS_MIN,
-    MESSAGES,
     NODES,
     SHORT_WHAT_HAPPENED_ROWS,
     TABLE_EDGES,
@@ -27,19 +26,16 @@ from swarmtui.console.arrangement import (
 from swarmtui.console.layouts import RAFT, TASKS, ScreenLayout
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, CurrentLeader
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.panes.teaching.message_pane import LANE_ROWS_MIN
+from swarmtui.console.raft_screen.of_view import FindPassage
 from swarmtui.console.view import View
-from swarmtui.lessons.lesson import MessageTopic
+from swarmtui.lessons.lesson import Messages, MessageTopic
+from swarmtui.steps.passages import find_election, find_entry, find_repair, find_snapshot
 
 SHORT_LIST_ROWS = TABLE_EDGES + 3  # a list shrinks to this before the cards lose the names of their tasks
 PANE_ROWS_MIN = TABLE_EDGES + 1  # and any pane to this before the cards are given up
-MESSAGE_ROWS = TABLE_EDGES + 4
-NARROW_LOG_WIDTH = 39  # enough for its newest three entries
 
 
-def arrange_lesson(
-    needs: PaneNeeds, *, shows_what_happened: bool, topic: MessageTopic | None = None, puts_nodes_first: bool = False
-) -> Regions:
+def arrange_lesson(needs: PaneNeeds, *, shows_what_happened: bool, puts_nodes_first: bool = False) -> Regions:
     """Place the cards and the lesson's pane, plus the log and "What happened" if they fit.
 
     The chart is shown only in a lesson whose service has users, and then comes before "What happened".
@@ -50,8 +46,6 @@ def arrange_lesson(
     shows_log_diagram = needs.active == RAFT and not needs.lists_entries
     if puts_nodes_first and shows_log_diagram and not needs.is_at_log and needs.height >= needs.nodes[0]:
         return _arrange_nodes_first(needs, shows_what_happened=shows_what_happened)
-    if topic is not None and shows_log_diagram and needs.height - needs.nodes[0] >= PANE_ROWS_MIN:
-        return _arrange_messages(needs, topic)
     pane_rows = log_rows if shows_log_diagram else LIST_ROWS_MIN
     if needs.services and needs.active == TASKS:
         named_task_rows = needs.nodes[-1] - ARROW_ROWS
@@ -103,23 +97,17 @@ def _arrange_nodes_first(needs: PaneNeeds, *, shows_what_happened: bool) -> Regi
     return stack_panes(Region(0, 0, needs.width, needs.height), list(heights.items()))[0]
 
 
-def _arrange_messages(needs: PaneNeeds, topic: MessageTopic) -> Regions:
-    """Place the messages between the cards and the log, or below the log if there is no room for lanes.
-
-    On a low screen, an entry's go beside the log, and others take its place.
-    """
-    log_rows = needs.managers + TABLE_EDGES
-    area = Region(0, 0, needs.width, needs.height)
-    lane_rows = needs.height - needs.nodes[-1] - log_rows
-    if lane_rows >= LANE_ROWS_MIN:
-        return stack_panes(area, [(NODES, needs.nodes[-1]), (MESSAGES, lane_rows), (RAFT, log_rows)])[0]
-    if lane_rows >= MESSAGE_ROWS:
-        return stack_panes(area, [(NODES, needs.nodes[-1]), (RAFT, log_rows), (MESSAGES, needs.height)])[0]
-    node_rows = min(needs.nodes[-1] - ARROW_ROWS, needs.height - max(log_rows, MESSAGE_ROWS))
-    regions, area = stack_panes(area, [(NODES, max(needs.nodes[0], node_rows))])
-    if topic is MessageTopic.ENTRY:
-        regions[RAFT], area = area.split_vertical(NARROW_LOG_WIDTH)
-    return {**regions, MESSAGES: area}
+def passage_finder(messages: Messages) -> FindPassage:
+    """Return the function that finds the steps which a page is about."""
+    match messages.topic:
+        case MessageTopic.ELECTION:
+            return partial(find_election, counts_pre_votes=True)
+        case MessageTopic.ENTRY:
+            return partial(find_entry, index=int(messages.index) if messages.index.isdecimal() else 0)
+        case MessageTopic.REPAIR:
+            return find_repair
+        case MessageTopic.SNAPSHOT:
+            return find_snapshot
 
 
 def as_earlier_page(view: View) -> View:
@@ -127,7 +115,6 @@ def as_earlier_page(view: View) -> View:
     return attrs.evolve(
         view,
         log=view.log.copy(),
-        messages=copy.deepcopy(view.messages),
         events=tuple(view.events),
         output=view.output.copy(),
         held_at=view.now,

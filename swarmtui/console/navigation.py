@@ -14,7 +14,7 @@ class Navigation:
     layout: ScreenLayout
     open_order: tuple[int, ...]  # the list panes, the latest first; of two that share a place, the later one is shown
     is_full: bool = False  # whether the current pane fills the screen
-    shows_messages: bool = True  # whether the nodes have their messages below them when they fill it, or all tasks
+    shows_messages: bool = True  # whether the nodes fill it with the Raft screen, or with all tasks
     last_pane: int = NODES  # the pane that had the focus last; keys act on it while the input line has the focus
     before_what_happened: int = NODES  # where Esc leads from "What happened"
     before_output: Navigation | None = None  # where Esc leads from the output

@@ -94,15 +94,10 @@ class Painter:
         self._state.output_follower.update(view.snapshot)
         self._screen.show(view)
         self._request_shown_entries()
-        self._follow_messages()
         if view.story is not None and view.story.progress < 1 and self._frame_timer is not None:
             self._frame_timer.resume()
         if view.held_at is None and is_steady(view.snapshot):
             self._painted_time_key = time_key
-
-    def _follow_messages(self) -> None:
-        nodes = self._state.model.nodes.values() if self._screen.nodes.shows_messages else ()
-        self._state.backend.follow_messages(frozenset(node.name for node in nodes if node.is_manager))
 
     def _paint_story(self) -> None:
         """Draw the next frame of a moving message. Once it has arrived, the usual ticks are enough."""
@@ -150,7 +145,7 @@ class Painter:
         log_grid = self._screen.log_grid
         panes: list[LineWidget] = []
         nodes = self._screen.nodes
-        are_messages_moving = nodes.shows_messages and self._state.now() < self._state.model.messages.changes_until
+        are_messages_moving = nodes.shows_messages and (dirty.steps or nodes.has_messages_in_flight)
         if are_messages_moving or (nodes.shows_timers and self._are_timers_moving()):
             panes.append(nodes)
         # The pane cannot show a new entry before it has been fetched, so it waits for the answer.

@@ -18,7 +18,7 @@ from swarmtui.console.output_follower import OutputFollower
 from swarmtui.console.share.private_commands import PrivateCommands
 from swarmtui.console.stories.own_changes import OwnChanges
 from swarmtui.console.story_player import StoryPlayer
-from swarmtui.console.view import HeldView, View, output_until
+from swarmtui.console.view import HeldView, StepReplay, View, output_until
 from swarmtui.objects.manifest import Manifest
 
 ECHO_SECONDS = 8.0
@@ -53,6 +53,7 @@ class ConsoleState:
         self.output_follower = OutputFollower(backend, self.model.output)
         self.travel = Travel(self.model, self.now, utc=utc)
         self.story_player = StoryPlayer(self.now)
+        self._step_replay: StepReplay | None = None
         self.own_changes = OwnChanges()
         self.private_commands = PrivateCommands()
         self.recorder = Recorder(self.model)
@@ -63,6 +64,17 @@ class ConsoleState:
     @property
     def held_view(self) -> HeldView | None:
         return self.travel.held
+
+    @property
+    def step_replay(self) -> StepReplay | None:
+        """What `i` or `I` has opened, until the view has left the steps."""
+        held = self.held_view
+        if held is None or (held.step_key is None and self.story_player.frame is None):
+            self._step_replay = None
+        return self._step_replay
+
+    def set_step_replay(self, replay: StepReplay) -> None:
+        self._step_replay = replay
 
     def drain_buffer(self) -> None:
         """Pass the buffered observations to the model, the timeline, the recorder and the dirty flags."""
@@ -121,7 +133,11 @@ class ConsoleState:
             utc=self.utc,
             echo=echo,
             echo_ink=ink,
-            messages=(self.model if held is None else held.model).messages,
+            steps=self.travel.timeline.steps,
+            step_key=held.step_key if held else None,
+            has_snapshot_of_step=held is None or not held.is_older_step,
+            key_values=self.model.used_keys.shown or snapshot.key_values,
+            step_replay=self.step_replay,
             story=self.story_player.frame,
             own_change=self.own_changes.made_by(snapshot.now),
         )

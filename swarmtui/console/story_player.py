@@ -9,7 +9,7 @@ from swarmtui.console.stories.story import Story, StoryFrame
 from swarmtui.console.view import HeldView
 
 STEP_S = 2.4  # long enough to follow a message and read its sentence
-MOTION_S = 1.1  # the part of a step in which its messages move, or the timers run down
+MOTION_S = 1.1  # the part of a step in which its messages move
 
 
 @attrs.define

@@ -7,12 +7,14 @@ import attrs
 
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.fold import Model
+from swarmtui.console.model.key_values import KeyValues
 from swarmtui.console.model.log_cache import LogCache
-from swarmtui.console.model.messages.live_messages import LiveMessages
 from swarmtui.console.model.output_buffer import OutputBuffer
 from swarmtui.console.stories.own_changes import OwnChange
-from swarmtui.console.stories.story import StoryFrame
+from swarmtui.console.stories.story import Story, StoryFrame
 from swarmtui.objects.events import Event
+from swarmtui.steps.history import StepHistory
+from swarmtui.steps.step import StepKey
 from swarmtui.util.durations import clock_text
 from swarmtui.wire.node_calls import LogLines
 
@@ -35,6 +37,17 @@ class TimeView:
     speed: float | None = None
     is_playing: bool = False
     has_more: bool = False
+
+
+@attrs.frozen
+class StepReplay:
+    """The steps that the key `key_id` has opened. Another press plays the `story` of the tasks, if there is one."""
+
+    key_id: str
+    start: StepKey
+    story: Story | None
+    returns_to: HeldView | None  # the view that was shown before, or None for the live view
+    has_opened_screen: bool
 
 
 @attrs.frozen
@@ -62,10 +75,26 @@ class View:
     utc: bool = False
     echo: str = ""
     echo_ink: str = "echo"
-    messages: LiveMessages = attrs.field(factory=LiveMessages)
+    steps: StepHistory = attrs.field(factory=StepHistory)  # also those after the moment shown
+    step_key: StepKey | None = None  # the step that the user has moved to
+    has_snapshot_of_step: bool = True  # false at a step that is older than the timeline
+    key_values: KeyValues | None = None  # all that is known of the chips' key, also from after the moment shown
+    step_replay: StepReplay | None = None
     story: StoryFrame | None = None  # set while a story plays
     own_change: OwnChange | None = None  # the last change or fault that was made in this console
     is_earlier_page: bool = False  # whether this is the picture of a lesson's page that has been turned
+
+    @property
+    def step_position(self) -> int:
+        """The position of the step that is shown."""
+        if self.step_key is not None:
+            return self.steps.position_of(self.step_key)
+        return self.steps.last_position if self.held_at is None else self.steps.position_at(self.held_at)
+
+    @property
+    def is_at_step(self) -> bool:
+        """Whether the user has paused the view, so that it stays at one step."""
+        return self.time is not None and not self.time.is_playing
 
     @property
     def has_own_change_restored_quorum(self) -> bool:
@@ -92,6 +121,8 @@ class HeldView:
         self.moment = moment
         self.event = event
         self.is_past = is_past
+        self.step_key: StepKey | None = None  # set if the user has moved to a manager's step
+        self.is_older_step = False  # whether that step is older than `moment`, at which the timeline begins
         self.snapshot = model.snapshot(now)
         self.log: LogCache = model.log.copy()
 

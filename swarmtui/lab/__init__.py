@@ -4,7 +4,7 @@
     node        one core with its disk and state machine
     client      the requests made so far and their answers
     judge       runs the simulator's invariant checks and names each violation
-    narration   describes messages and what their receivers did
+    journal     turns what the nodes do into steps, as real managers report them
     cluster     the nodes and the messages in flight
     moves       parses and performs moves
     script      the text format of scenes (`scenes/`) and saved runs

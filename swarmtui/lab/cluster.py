@@ -1,8 +1,10 @@
 """The lab's nodes and the messages in flight between them. Nothing happens except through a move."""
 
+from typing import NamedTuple
+
 from swarmtui.lab.client import LabClient, LabRequest, RequestOutcome
+from swarmtui.lab.journal import Journal, shown_message
 from swarmtui.lab.judge import Judge
-from swarmtui.lab.narration import LabEvent, LabEventKind, Receipt, name_and_fields
 from swarmtui.lab.node import LabNode
 from swarmtui.lab.rules import RULES, LabCore
 from swarmtui.raft.configuration import Configuration, Member
@@ -22,13 +24,20 @@ from swarmtui.raft.entries import Entry
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.raft.inputs import Applied, Input, Received
 from swarmtui.raft.messages import AnyMessage
+from swarmtui.steps.step import Cause, Message
+
+
+class StepResult(NamedTuple):
+    effects: list[Effect]
+    sentence: str
 
 
 class LabCluster:
     """The nodes and the network.
 
     `without` names the safety rule that is off, or is "". `in_flight` has the messages by number. `separated` has the
-    nodes on one side of the partition, and is empty if there is none. `events` has the events of the current move.
+    nodes on one side of the partition, and is empty if there is none. `results` has the wins and the answers of the
+    current move, and `stopped` the nodes that have stopped in it because one of their own checks failed.
     """
 
     def __init__(self, size: int, without: str = "") -> None:
@@ -40,13 +49,14 @@ class LabCluster:
         self.judge = Judge(self.nodes, self.client)
         self.in_flight: dict[int, AnyMessage] = {}
         self.separated: set[str] = set()
-        self.events: list[LabEvent] = []
+        self.journal = Journal()
+        self.results: list[str] = []
+        self.stopped: list[str] = []
+        self._answers: list[str] = []  # to clients, in the current step
         self._sent = 0  # how many messages have been put in flight
         for node in self.nodes.values():
-            self.run_node_until_idle(node)
-
-    def record_event(self, kind: LabEventKind, node: str, text: str) -> None:
-        self.events.append(LabEvent(kind, node, text))
+            self.journal.add_entries(node.entries)
+            self.take_step(node, Cause.START)
 
     def state_summary(self) -> str:
         """Return a summary of the nodes and the number of messages in flight, for comparing two runs."""
@@ -66,32 +76,31 @@ class LabCluster:
 
     def drop_message(self, message: AnyMessage, cause: str) -> str:
         """Record that a message is lost, and return a sentence that says so."""
-        self.events.append(LabEvent(LabEventKind.LOST, text=cause, message=message))
-        return f"The {name_and_fields(message)[0]} from {message.source} never reaches {message.target} ({cause})."
+        self.journal.add_loss(message)
+        return f"The {shown_message(message).kind} from {message.source} never reaches {message.target} ({cause})."
 
     def deliver(self, number: int) -> str:
         """Deliver a message, and return a sentence about what its receiver did."""
         message = self.in_flight.pop(number)
         if cause := self.why_undeliverable(message.source, message.target):
             return self.drop_message(message, cause)
-        self.events.append(LabEvent(LabEventKind.DELIVERED, message=message))
         node = self.nodes[message.target]
-        receipt = Receipt(node.running_core, message)
-        effects = self.run_node_until_idle(node, Received(message))
-        if not node.core:  # a check has failed, and the last event says which
-            return f"{node.id} {self.events[-1].text}."
-        return receipt.explain(effects, node.disk.last_index)
+        return self.take_step(node, Cause.MESSAGE, Received(message), shown_message(message, number)).sentence
 
-    def crash(self, node: LabNode, text: str, kind: LabEventKind = LabEventKind.FAULT) -> None:
+    def crash(self, node: LabNode, text: str) -> None:
         """Crash the node, which leaves its pending requests with an unknown outcome. `text` describes the event."""
         node.crash()
         for request in self.client.pending_requests(node.id):
             request.outcome = RequestOutcome.UNKNOWN
-        self.record_event(kind, node.id, text)
+        self.journal.add_crash(node, text)
 
-    def run_node_until_idle(self, node: LabNode, event: Input | None = None) -> list[Effect]:
-        """Feed a node an input, carry out its effects until there are no more, and return them."""
+    def take_step(
+        self, node: LabNode, cause: Cause, event: Input | None = None, received: Message | None = None
+    ) -> StepResult:
+        """Feed a node an input, and carry out its effects until there are no more."""
         all_effects: list[Effect] = []
+        sent: list[Message] = []
+        self._answers.clear()
         try:
             if event is not None:
                 node.feed(event)
@@ -100,20 +109,30 @@ class LabCluster:
                 if not effects and not node.sync():
                     break
                 for effect in effects:
-                    self._perform_effect(node, effect)
+                    if isinstance(effect, Send):
+                        sent.append(self._send(effect.message))
+                    else:
+                        self._perform_effect(node, effect)
                 all_effects += effects
         except InvariantViolation as error:  # a real node would crash on this error too
             self.judge.record(error, node)
-            self.crash(node, f"stops, because its check '{error.rule}' failed", LabEventKind.STOPPED)
-        return all_effects
+            self.journal.add_note(cause, node.id, "").received = received
+            text = f"stops, because its check '{error.rule}' failed"
+            self.crash(node, text)
+            self.stopped.append(node.id)
+            return StepResult(all_effects, f"{node.id} {text}.")
+        sentence = self.journal.add_step(node, cause, received, sent, all_effects)
+        for answer in self._answers:
+            self.journal.add_note(Cause.NOTE, node.id, answer)
+        return StepResult(all_effects, sentence)
+
+    def _send(self, message: AnyMessage) -> Message:
+        if self.why_undeliverable(message.source, message.target):
+            return shown_message(message, is_lost=True)
+        return shown_message(message, self.enqueue(message))
 
     def _perform_effect(self, node: LabNode, effect: Effect) -> None:
         match effect:
-            case Send(message):
-                if cause := self.why_undeliverable(message.source, message.target):
-                    self.drop_message(message, cause)
-                else:
-                    self.enqueue(message)
             case Write():
                 node.disk.waiting.append(effect)
                 with self.judge.recording_violations(node) as observer:
@@ -122,7 +141,7 @@ class LabCluster:
                 self._apply(node, entries)
             case RoleChanged(role=Role.LEADER):
                 node.elected_by = effect.votes
-                self.record_event(LabEventKind.ELECTED, node.id, f"leads term {effect.term}")
+                self.results.append(f"{node.id} leads term {effect.term}.")
                 with self.judge.recording_violations(node) as observer:
                     observer.check_new_leader(node, effect.term)
             case Accepted(ticket):
@@ -161,4 +180,5 @@ class LabCluster:
             text = f"acknowledges x={request.value}"
         else:
             text = f"answers x={request.value}"
-        self.record_event(LabEventKind.ANSWER, request.node, text)
+        self.results.append(f"{request.node} {text}.")
+        self._answers.append(text)

@@ -6,12 +6,12 @@ from collections.abc import Callable, Mapping
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.lab.client import LabRequest, RequestOutcome
 from swarmtui.lab.cluster import LabCluster
-from swarmtui.lab.narration import LabEventKind
 from swarmtui.lab.node import LabNode
 from swarmtui.parsing.suggestions import did_you_mean
 from swarmtui.raft.effects import ReadRefused, Refused
 from swarmtui.raft.inputs import Proposed, ReadAsked
 from swarmtui.raft.leader import Leader
+from swarmtui.steps.step import Cause
 
 SETTLE_MESSAGES_MAX = 1000
 SETTLE_RESULTS_MAX = 3  # how many results a `settle` move reports at most
@@ -124,12 +124,7 @@ def _deliver_all_messages(cluster: LabCluster) -> str:
         count += 1
     if count <= 1:
         return last_sentence
-    results = [
-        f"{event.node} {event.text}."
-        for event in cluster.events
-        if event.kind in (LabEventKind.ELECTED, LabEventKind.ANSWER)
-    ]
-    return " ".join([f"Delivered {count} messages.", *results[-SETTLE_RESULTS_MAX:]])
+    return " ".join([f"Delivered {count} messages.", *cluster.results[-SETTLE_RESULTS_MAX:]])
 
 
 def _expire_timer(cluster: LabCluster, id: str) -> str:
@@ -140,9 +135,9 @@ def _expire_timer(cluster: LabCluster, id: str) -> str:
     else:
         timer = "election"
         result = f"starts term {node.running_core.term + 1} as a candidate and votes for itself"
-    cluster.record_event(LabEventKind.ACTION, id, f"{timer} timeout")
+    cause = Cause.HEARTBEAT if node.is_leader else Cause.TIMEOUT
     node.expire_timer()
-    cluster.run_node_until_idle(node)
+    cluster.take_step(node, cause)
     return f"{id}'s {timer} timer expires, so it {result}."
 
 
@@ -151,9 +146,8 @@ def _write(cluster: LabCluster, id: str, value: str = "") -> str:
     if not re.fullmatch("[A-Za-z0-9]*", value) or len(value) > VALUE_LETTERS_MAX:
         raise InvalidMove(f"invalid value {value!r}: use at most {VALUE_LETTERS_MAX} letters or digits")
     request = LabRequest(id, is_write=True, value=value or cluster.client.next_value())
-    cluster.record_event(LabEventKind.ACTION, id, f"client writes x={request.value}")
     proposal = Proposed(cluster.client.add(request), node.running_core.term, (request.value.encode(),))
-    for effect in cluster.run_node_until_idle(node, proposal):
+    for effect in cluster.take_step(node, Cause.WRITE, proposal).effects:
         if isinstance(effect, Refused):
             return f"The write is refused: {effect.why}."
     return (
@@ -164,8 +158,7 @@ def _write(cluster: LabCluster, id: str, value: str = "") -> str:
 def _read(cluster: LabCluster, id: str) -> str:
     node = _find_running_node(cluster, id)
     request = LabRequest(id, is_write=False, floor=cluster.judge.observer.acknowledged)
-    cluster.record_event(LabEventKind.ACTION, id, "client reads x")
-    for effect in cluster.run_node_until_idle(node, ReadAsked(cluster.client.add(request))):
+    for effect in cluster.take_step(node, Cause.READ, ReadAsked(cluster.client.add(request))).effects:
         if isinstance(effect, ReadRefused):
             return f"The read is refused: {effect.why}."
     if request.outcome is RequestOutcome.ANSWERED:
@@ -191,9 +184,8 @@ def _restart(cluster: LabCluster, id: str) -> str:
     if node.core is not None:
         raise InvalidMove(f"{id} is already running")
     node.start()
-    cluster.record_event(LabEventKind.ACTION, id, "restarts")
     core = node.running_core
-    cluster.run_node_until_idle(node)
+    cluster.take_step(node, Cause.START)
     vote = f"a vote for {core.vote}" if core.vote else "no vote"
     commit = f", which it knows is committed up to {core.log.commit}" if core.log.commit else ""
     disk = f"term {core.term}, {vote} and a log up to index {core.log.last}{commit}"
@@ -205,8 +197,9 @@ def _partition(cluster: LabCluster, *ids: str) -> str:
     if len(side) == len(cluster.nodes):
         raise InvalidMove("a partition needs a node on each side")
     cluster.separated = side
-    sides = f"{' '.join(sorted(side))} | {' '.join(sorted(cluster.nodes.keys() - side))}"
-    cluster.record_event(LabEventKind.FAULT, "", f"cut off {' '.join(sorted(side))}")
+    groups = tuple(sorted(cluster.nodes.keys() - side)), tuple(sorted(side))
+    sides = " | ".join(map(" ".join, reversed(groups)))
+    cluster.journal.add_note(Cause.FAULT, "", f"partition {sides}").sides = groups
     return f"The network is split into {sides}; messages between the sides are lost."
 
 
@@ -214,21 +207,21 @@ def _heal_partition(cluster: LabCluster) -> str:
     if not cluster.separated:
         raise InvalidMove("there is no partition")
     cluster.separated = set()
-    cluster.record_event(LabEventKind.ACTION, "", "partition healed")
+    cluster.journal.add_note(Cause.HEAL, "", "healed").sides = ()
     return "The partition is healed."
 
 
 def _stall_disk(cluster: LabCluster, id: str) -> str:
     _find_running_node(cluster, id).is_stalled = True
-    cluster.record_event(LabEventKind.FAULT, id, "disk stalls")
+    cluster.journal.add_note(Cause.FAULT, id, "disk stalls")
     return f"{id}'s disk stalls: what it writes from now on stays in memory until it syncs."
 
 
 def _sync_disk(cluster: LabCluster, id: str) -> str:
     node = _find_running_node(cluster, id)
     node.is_stalled = False
-    cluster.record_event(LabEventKind.ACTION, id, "disk syncs")
-    cluster.run_node_until_idle(node)
+    cluster.journal.add_note(Cause.HEAL, id, "disk syncs")
+    cluster.take_step(node, Cause.DISK)
     return f"{id}'s disk syncs its pending writes and works normally again."
 
 

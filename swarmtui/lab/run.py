@@ -4,7 +4,6 @@ A position is the number of moves played. A page is a caption of a scene togethe
 Two moves are handled here: `mark` saves the cluster's state, and `rewind` returns to the state that was saved last.
 """
 
-import copy
 import pickle
 from contextlib import suppress
 
@@ -14,8 +13,9 @@ from swarmtui.lab.challenges import CHALLENGES
 from swarmtui.lab.cluster import LabCluster
 from swarmtui.lab.judge import Violation
 from swarmtui.lab.moves import InvalidMove, perform
-from swarmtui.lab.narration import LabEvent, LabEventKind
 from swarmtui.lab.script import InvalidScript, Script, ScriptStep
+from swarmtui.steps.history import StepHistory
+from swarmtui.steps.step import Cause, Step
 
 MOVES_MAX = 10_000
 MARKS_MAX = 100  # limit on `mark` moves, because each keeps a copy of the cluster
@@ -30,9 +30,16 @@ class Played:
     """The result of a move. `violations` includes those of earlier moves. `state` is a `LabCluster.state_summary`."""
 
     sentence: str
-    events: tuple[LabEvent, ...]
+    node_steps: tuple[Step, ...]
+    stopped: tuple[str, ...]  # the nodes that stopped because one of their own checks failed
     violations: tuple[Violation, ...]
     state: str
+
+    @property
+    def outcome(self) -> object:
+        """What the user sees of the move's effect, which leaves out what is on the disks or in flight."""
+        seen = [(step.received, step.text, sum(sent.is_lost for sent in step.sent)) for step in self.node_steps]
+        return seen, self.violations, self.state
 
 
 class LabRun:
@@ -47,6 +54,7 @@ class LabRun:
     def _reset(self) -> None:
         self.cluster = LabCluster(self.script.nodes, self.script.without)
         self.played: list[Played] = []
+        self._starts = self._take_node_steps()
         # Pickled clusters by position. Pickling is much faster than deepcopy, and the bytes never leave this process.
         self._checkpoints = {0: pickle.dumps(self.cluster)}
 
@@ -90,12 +98,23 @@ class LabRun:
         while self.position < position:
             self._play(self.steps[self.position].move, position)
 
-    def cluster_at(self, position: int) -> LabCluster:
-        """Return the cluster as it was at `position`, without changing the run."""
-        earlier_run = copy.copy(self)
-        earlier_run.played = list(self.played)
-        earlier_run.go_to(position)
-        return earlier_run.cluster
+    def history(self) -> tuple[StepHistory, list[int]]:
+        """Return the nodes' steps that have led here, and the last of them at each position of the run."""
+        steps = list(self._starts)
+        ends = [len(steps) - 1]
+        length_at_mark = len(steps)
+        for move, played in zip(self.steps, self.played, strict=False):
+            if move.move == "rewind":
+                del steps[length_at_mark:]
+            steps += played.node_steps
+            ends.append(len(steps) - 1)
+            if move.move == "mark":
+                length_at_mark = len(steps)
+        history = StepHistory()
+        history.add_entries(self.cluster.journal.entries.values())
+        for step in steps:
+            history.add(step)
+        return history, ends
 
     def play_all(self) -> None:
         """Play to the end, but stop before a `rewind` that would undo a violation. Raises InvalidScript."""
@@ -117,8 +136,7 @@ class LabRun:
         with suppress(InvalidMove):
             for step, played in zip(self.steps, old_results, strict=False):
                 self._play(step.move, len(old_results))
-                # Ignore differences that are only in the move's description.
-                if attrs.evolve(self.played[-1], sentence=played.sentence) != played:
+                if self.played[-1].outcome != played.outcome:
                     return played
         return None
 
@@ -134,11 +152,21 @@ class LabRun:
             sentence = self._rewind()
         else:
             sentence = perform(self.cluster, move)
-        self.played.append(Played(sentence, tuple(self.cluster.events), self.violations, self.cluster.state_summary()))
-        self.cluster.events.clear()
+        stopped = tuple(self.cluster.stopped)
+        self.played.append(
+            Played(sentence, self._take_node_steps(), stopped, self.violations, self.cluster.state_summary())
+        )
         interval = NEAR_CHECKPOINT_MOVES if target_position - self.position < NEAR_MOVES else FAR_CHECKPOINT_MOVES
         if move == "mark" or self.position % interval == 0:
             self._checkpoints[self.position] = pickle.dumps(self.cluster)
+
+    def _take_node_steps(self) -> tuple[Step, ...]:
+        """Return the nodes' steps in the move that has just been played, and prepare the cluster for the next."""
+        cluster = self.cluster
+        steps = tuple(cluster.journal.steps)
+        for of_move in (cluster.journal.steps, cluster.results, cluster.stopped):
+            of_move.clear()
+        return steps
 
     def _mark_positions(self) -> list[int]:
         """Return the position after each `mark` move so far. Each of these positions has a checkpoint."""
@@ -153,7 +181,7 @@ class LabRun:
         if mark is None:
             raise InvalidMove("rewind needs an earlier mark")
         self.cluster = pickle.loads(self._checkpoints[mark])
-        self.cluster.record_event(LabEventKind.ACTION, "", f"back to move {mark}")
+        self.cluster.journal.add_note(Cause.NOTE, "", f"back to move {mark}")
         return f"Everything is as it was after move {mark}."
 
     # ---- pages ----

@@ -85,9 +85,9 @@ class RaftCore(RaftState):
         return effects
 
     @property
-    def has_effects(self) -> bool:
-        """Whether effects are already queued. `drain` may still produce messages or a write if this is false."""
-        return bool(self._effects)
+    def effect_count(self) -> int:
+        """How many effects are already queued. `drain` may still add messages or a write to them."""
+        return len(self._effects)
 
     def status(self, now: float) -> Status:
         return status_of(self, max(now, self.now))

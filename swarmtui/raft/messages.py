@@ -17,7 +17,7 @@ class Message(Struct, kw_only=True):
     source: str
     target: str
     term: int
-    serial: int = 0  # Raft ignores this. A node numbers its messages while a console draws them.
+    serial: int = 0  # Raft ignores this. A node numbers the messages of the steps that it records.
 
 
 class VoteRequest(Message, kw_only=True):

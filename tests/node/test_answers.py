@@ -45,7 +45,7 @@ async def test_a_quorum_read_returns_rows_and_an_attestation_without_contacting_
     assert isinstance(rows, KeyRows)
     assert (rows.index, rows.attestation) == (1, Attestation("a", 1, leader="", commit=0, quorum=()))
     assert [row and row.value for row in rows.rows] == [b"red", None]
-    assert not follower.core.has_effects
+    assert not follower.core.effect_count
 
 
 async def test_rows_are_truncated_to_the_size_limit_of_an_answer(follower, monkeypatch):

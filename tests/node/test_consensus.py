@@ -50,7 +50,7 @@ class TickingCore:
         if isinstance(event, Tick):
             self.deadline = now + 0.1
 
-    has_effects = False
+    effect_count = 0
 
     def drain(self) -> list:
         self.drains += 1

@@ -130,7 +130,7 @@ PASSWORD = "hunter2"
 def test_an_observer_may_make_no_call_that_changes_anything() -> None:
     harmless = {
         "GetStatus", "ListRecords", "GetKey", "GetKeys", "Attest", "LogRange", "Observe", "WatchRecords", "TaskOutput",
-        "GetHost", "ReadJournal", "WatchConnections", "WatchMessages",
+        "GetHost", "ReadJournal", "WatchConnections", "WatchSteps",
     }  # fmt: skip
     assert {call.__name__ for call in ALLOWED[PeerRole.OBSERVER]} == harmless
 

@@ -1,22 +1,23 @@
-"""Handles the history keys: hold (freeze) the view, move it, play a story, set a marker and record."""
+"""Handles the history keys: hold (freeze) the view, move it, open a replay, set a marker and record."""
 
 import asyncio
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.actions import story_choice
 from swarmtui.console.actions.context import KeyContext
+from swarmtui.console.explaining import Subject
 from swarmtui.console.history.journals import prepend_journals
 from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.model.observations import EventSeen
-from swarmtui.console.stories.catalogue import NoStory
+from swarmtui.console.stories.catalogue import NoReplay, Replay
 from swarmtui.console.stories.story import Story
 from swarmtui.console.story_player import is_in_history
 from swarmtui.console.terminal.screen_files import unused_paths
-from swarmtui.console.view import HeldView
+from swarmtui.console.view import HeldView, StepReplay
 
 # The prompt characters.
 GO_TO = "@"
@@ -32,11 +33,14 @@ class HistoryKeys:
     `prompt(sign, hint)` opens the command line; what the user enters there is passed to `handle_input`.
     """
 
-    def __init__(self, context: KeyContext, prompt: Callable[[str, str], None]) -> None:
+    def __init__(
+        self, context: KeyContext, prompt: Callable[[str, str], None], explain: Callable[[Sequence[Subject]], None]
+    ) -> None:
         self._context = context
         self._app = context.app
         self._state = context.state
         self._prompt = prompt
+        self._explain = explain
         self._needs_journals = True
         self._is_reading_journals = False
         self._waiting_move: Callable[[], None] | None = None
@@ -53,30 +57,47 @@ class HistoryKeys:
         self._move_view(partial(self._state.travel.jump_to_landmark, direction))
 
     def replay_election(self) -> None:
-        self._replay(story_choice.last_election)
+        self._replay("time.election", story_choice.last_election)
+
+    def replay_selected_election(self) -> None:
+        self._replay("view.election", story_choice.selected_election)
 
     def replay_change(self, page_entry: int = 0) -> None:
-        self._replay(partial(story_choice.selection_or_last_change, page_entry=page_entry))
+        self._replay("time.change", partial(story_choice.selection_or_last_change, page_entry=page_entry))
 
-    def _replay(self, choose_story: Callable[[KeyContext], Story]) -> None:
-        """Play a story from its beginning, in place of any that is playing."""
-        self._state.drain_buffer()
-        self._state.story_player.close()
-        self._move_view(partial(self._play, choose_story, self._state.held_view))
+    def _replay(self, key_id: str, choose: Callable[[KeyContext], Replay]) -> None:
+        """Open a replay in place of any that is open. From a replay's steps, the same key goes on to its tasks."""
+        state = self._state
+        state.drain_buffer()
+        state.story_player.close()
+        opened = state.step_replay
+        if opened is not None and opened.key_id == key_id and opened.story is not None:
+            self._move_view(partial(self._play, opened.story, state.held_view))
+        else:
+            self._move_view(
+                partial(self._open, key_id, choose, state.held_view if opened is None else opened.returns_to)
+            )
 
-    def _play(self, choose_story: Callable[[KeyContext], Story], returns_to: HeldView | None) -> None:
-        """Raises NoStory, or NoSuchMoment if the story needs the nodes' journals."""
+    def _open(self, key_id: str, choose: Callable[[KeyContext], Replay], returns_to: HeldView | None) -> None:
+        """Raises NoReplay, or NoSuchMoment if a story needs the nodes' journals."""
+        opened = self._state.step_replay
+        self._state.travel.return_to(returns_to)  # the view may have been held while the journals were read
+        replay = choose(self._context)
+        if replay.passage is not None:
+            has_opened_screen = opened.has_opened_screen if opened else not self._context.screen.facts.shows_messages
+            steps = self._state.travel.timeline.steps.steps
+            self._state.travel.show_step(steps[replay.passage.end])
+            start = steps[replay.passage.start].key
+            self._state.set_step_replay(StepReplay(key_id, start, replay.story, returns_to, has_opened_screen))
+            self._context.screen.open_messages()
+        elif replay.story is not None:
+            self._play(replay.story, returns_to)
+
+    def _play(self, story: Story, returns_to: HeldView | None) -> None:
         travel = self._state.travel
-        if returns_to is None:  # the view may have been held while the journals were read
-            travel.go_live()
-        story = choose_story(self._context)
-        if not is_in_history(story, travel):
-            if self._is_reading_journals:
-                travel.hold()
-                raise NoSuchMoment("that is older than the history")
-            if not story.leader:  # an election cannot be shown without the nodes' roles
-                advice = self._context.hint("view.election", "; {} draws the last election")
-                raise NoStory(f"that is older than the history{advice}")
+        if not is_in_history(story, travel) and self._is_reading_journals:
+            travel.hold()
+            raise NoSuchMoment("that is older than the history")
         self._state.story_player.play(travel, story, returns_to)
 
     def prompt_for_time(self) -> None:
@@ -117,19 +138,28 @@ class HistoryKeys:
         self._state.drain_buffer()
         self._waiting_move = None
         self._needs_journals |= self._state.travel.timeline.has_dropped_chunks
-        if self._state.held_view is None and self._needs_journals and not self._is_reading_journals:
+        if self._may_read_journals and self._needs_journals and not self._is_reading_journals:
             self._is_reading_journals = True
             self._app.run_worker(self._read_journals(), group="journals")
         try:
             move()
-        except NoStory as error:
-            self._app.notify(str(error))
+        except NoReplay as error:
+            if error.subject is None:
+                self._app.notify(str(error))
+            else:
+                self._explain([error.subject])
         except NoSuchMoment as error:
             self._waiting_move = move if self._is_reading_journals else None
             self._app.notify("reading the nodes' journals …" if self._is_reading_journals else str(error))
         else:
             self._app.clear_notifications()  # notifications would cover the banner of the moment shown
         self._context.paint()
+
+    @property
+    def _may_read_journals(self) -> bool:
+        """Whether the view is about to leave the present or the Raft screen's steps, which need no journals."""
+        held = self._state.held_view
+        return held is None or held.step_key is not None
 
     async def _read_journals(self) -> None:
         journals = await self._state.backend.fetch_journals()

@@ -1,14 +1,12 @@
-"""Handles the keys that open a page about the selection: details, an explanation or an election diagram."""
+"""Handles the keys that open a page about the selection: its details or an explanation."""
+
+from collections.abc import Sequence
 
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.details import detail_lines
-from swarmtui.console.explaining import explain_subject, list_subjects
-from swarmtui.console.modals.election import ElectionPage
+from swarmtui.console.explaining import Subject, explain_subject, list_subjects
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import WhyPage
-from swarmtui.console.stories.election_messages import elections_in
-from swarmtui.explain.causal_order import is_same_event
-from swarmtui.objects.events import Event
 
 DETAIL_LINES = 10  # output lines on a task's detail page
 
@@ -49,19 +47,9 @@ class PageKeys:
             self._app.run_worker(add_last_lines())
 
     def show_explanation(self) -> None:
-        view = self._view()
-        explanations = [explain_subject(subject, view) for subject in list_subjects(self._screen, view)]
-        self._app.push_screen(WhyPage(explanations, self._app.size.width, ascii_only=self._state.ascii_only))
+        self.explain(list_subjects(self._screen, self._view()))
 
-    def show_election(self) -> None:
+    def explain(self, subjects: Sequence[Subject]) -> None:
         view = self._view()
-        elections = elections_in(view.events)
-        if not elections:
-            self._app.notify("the events up to this time include no election")
-            return
-        subjects = list_subjects(self._screen, view)
-        chosen = [subject for subject in subjects if isinstance(subject, Event)]
-        selected_terms = (
-            term for event in chosen for term in elections if any(is_same_event(event, own) for own in elections[term])
-        )
-        self._app.push_screen(ElectionPage(elections, next(selected_terms, max(elections)), view))
+        explanations = [explain_subject(subject, view) for subject in subjects]
+        self._app.push_screen(WhyPage(explanations, self._app.size.width, ascii_only=self._state.ascii_only))

@@ -31,13 +31,17 @@ def save_screenshot(context: KeyContext, name: str) -> None:
 
 
 def handle_escape(context: KeyContext, *, keeps_chips: bool) -> None:
-    """Close the first of: notification, story, selection, search, filter, output, full screen, pane, chips, notice."""
+    """Close the first of: notification, replay, selection, search, filter, output, full screen, pane, chips, notice."""
     pane = context.screen.current_list
     screen = context.screen
     if context.app.has_notification:
         context.app.clear_notifications()
     elif context.state.story_player.frame is not None:
         context.state.story_player.close()
+    elif (replay := context.state.step_replay) is not None and screen.facts.shows_messages:
+        context.state.travel.return_to(replay.returns_to)
+        if replay.has_opened_screen:
+            screen.toggle_full_screen()
     elif screen.current_pane is screen.what_happened:
         screen.leave_what_happened()
     elif pane.has_selection:

@@ -31,13 +31,13 @@ def framed(
     top_left, top_right, bottom_left, bottom_right, across, down = tuple(strokes)
     inner = max(0, width - FRAME_CELLS)
     side = (down, ink)
-    lines = [((top_left, ink), *_draw_titled_edge(title, detail, inner, across, ink), (top_right, ink))]
+    lines = [((top_left, ink), *titled_edge(title, detail, inner, across, ink), (top_right, ink))]
     for position in range(height - FRAME_CELLS):
         row = rows[position] if position < len(rows) else ()
         lines.append((side, *padded(row, inner), side))
     return [
         *lines,
-        ((bottom_left, ink), *_draw_titled_edge(footer, footer_detail, inner, across, ink), (bottom_right, ink)),
+        ((bottom_left, ink), *titled_edge(footer, footer_detail, inner, across, ink), (bottom_right, ink)),
     ]
 
 
@@ -49,8 +49,10 @@ def padded(line: Line, width: int) -> Line:
     return (*line, (" " * spare, "")) if spare else line
 
 
-def _draw_titled_edge(title: Sequence[Span], detail: Sequence[Span], width: int, stroke: str, ink: str) -> Line:
-    pen = Pen(width).write(stroke if line_width(title) < width else "", ink).write_spans(title)
+def titled_edge(
+    title: Sequence[Span], detail: Sequence[Span], width: int, stroke: str, ink: str, *, indent: bool = True
+) -> Line:
+    pen = Pen(width).write(stroke if indent and line_width(title) < width else "", ink).write_spans(title)
     fitting = list(detail)
     detail_room = pen.room - DETAIL_STROKES
     while len(fitting) > 1 and line_width(fitting) > detail_room:

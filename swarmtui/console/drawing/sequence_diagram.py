@@ -18,54 +18,33 @@ LANE_WIDTH_MAX = 14
 LANES_SHARE = 3  # within those limits, the lanes together take a third of the width
 TEXT_OFFSET = 3  # columns from the last lifeline to a row's text
 LABEL_OFFSET = 2  # columns from a lifeline to a label beside it
-BROKEN_SHAFT_MIN = 2  # cells that a label leaves of a dashed or dotted shaft, whose look says that it has not arrived
 
 STROKES = {Delivery.ARRIVED: "─▸◂", Delivery.UNKNOWN: "╌▹◃", Delivery.LOST: "┄✗✗"}  # the shaft and the two heads
 LARGE_ENDS = str.maketrans("▸◂▹◃├┼┤", "▶◀▷◁●●●")  # for lanes, where an audience must see who sent what
 HEADS = frozenset("▶◀▷◁✗")
-MEANINGS = {Delivery.UNKNOWN: "╌▹ sent, but not known to have arrived", Delivery.LOST: "┄✗ dropped by a fault"}
-SECOND_ROW_LABELS = {Delivery.UNKNOWN: ("(sent)", "quiet"), Delivery.LOST: ("(lost)", "error")}
 MOVING_INKS = {"good": "good-fill", "bad": "bad-fill", "error": "bad-fill", "warn": "warn-fill", "quiet": "quiet-fill"}
 
 
 @attrs.frozen
 class Lifelines:
-    """The column of each node's lifeline, in a diagram of this `width`. Those of the `silent` nodes are dashed.
-
-    `walls` are the columns between the sides of a partition. A lost message ends at the first one.
-    """
+    """The column of each node's lifeline, in a diagram of this `width`. Those of the `silent` nodes are dashed."""
 
     columns: Mapping[str, int]
     width: int
     silent: Collection[str] = ()
-    walls: Collection[int] = ()
 
     def cells(self) -> list[Span]:
         cells = [(" ", "frame")] * self.width
         for name, x in self.columns.items():
             if x < self.width:
                 cells[x] = ("╎", "faint") if name in self.silent else ("│", "frame")
-        for x in self.walls:
-            cells[x] = "╳", "faint"
         return cells
 
     def line(self) -> Line:
         return merge_spans(self.cells())
 
 
-def legend(exchanges: Iterable[Exchange]) -> list[str]:
-    """Explain the kinds of arrows that are not solid."""
-    drawn = {*exchange.deliveries for exchange in exchanges}
-    return [meaning for delivery, meaning in MEANINGS.items() if delivery in drawn]
-
-
 # ---- with the text beside the lifelines ----
-
-
-def sequence_diagram(names: Sequence[str], exchanges: Iterable[Exchange], width: int) -> list[Line]:
-    """Draw a heading, and one line for each exchange."""
-    heading, lifelines = narrow_lifelines(names, width)
-    return [heading, *(narrow_row(exchange, lifelines, width) for exchange in exchanges)]
 
 
 def narrow_lifelines(names: Sequence[str], width: int) -> tuple[Line, Lifelines]:
@@ -81,14 +60,8 @@ def narrow_lifelines(names: Sequence[str], width: int) -> tuple[Line, Lifelines]
     return heading.line(), Lifelines(columns, max(columns.values(), default=0) + TEXT_OFFSET)
 
 
-def text_width(names: Sequence[str], width: int) -> int:
-    """Return the width that the lifelines leave for a row's text."""
-    _, lifelines = narrow_lifelines(names, width)
-    return max(0, width - lifelines.width - 1)
-
-
 def narrow_row(exchange: Exchange, lifelines: Lifelines, width: int, progress: float = 1.0) -> Line:
-    pen = Pen(width).write_spans(merge_spans(_marked_cells(exchange, lifelines, progress)))
+    pen = Pen(width).write_spans(merge_spans(marked_cells(exchange, lifelines, progress)))
     # The arrow shows the term. Some of the terms' colours are too dark for many rows of text.
     text_ink = PLAIN if exchange.ink.startswith(TERM_INK) else exchange.ink
     return pen.write(one_line(exchange.text), text_ink).skip().write(one_line(exchange.detail), "quiet").line()
@@ -98,34 +71,12 @@ def narrow_row(exchange: Exchange, lifelines: Lifelines, width: int, progress: f
 
 
 def lane_rows(exchange: Exchange, lifelines: Lifelines, progress: float = 1.0) -> list[Line]:
-    """Draw an exchange with its name on it. The number of lines does not depend on `progress`.
-
-    Messages that did not arrive get their own line, where no solid arrow covers them.
-    """
+    """Draw an exchange with its name on it. The number of lines does not depend on `progress`."""
+    arrows = tuple(_drawable(exchange.arrows, lifelines))
     if not exchange.arrows:
         return [merge_spans(_labelled_event(exchange, lifelines))]
-    rows: list[list[Span]] = []
-    for delivery in Delivery:
-        arrows = tuple(arrow for arrow in _drawable(exchange.arrows, lifelines) if arrow.delivery is delivery)
-        if not arrows:
-            continue
-        part = attrs.evolve(exchange, arrows=arrows)
-        if rows:
-            fate, ink = SECOND_ROW_LABELS[delivery]
-            part = Exchange(exchange.text.removesuffix(":"), fate, ink, arrows)
-        rows += _labelled_arrows(part, lifelines, progress)
+    rows = _labelled_arrows(attrs.evolve(exchange, arrows=arrows), lifelines, progress) if arrows else []
     return [merge_spans(row) for row in rows]
-
-
-def single_lane_row(exchange: Exchange, lifelines: Lifelines) -> Line:
-    """Draw messages of any fate on exactly one line. A label that does not fit on it is reduced to its detail."""
-    exchange = attrs.evolve(exchange, arrows=tuple(_drawable(exchange.arrows, lifelines)))
-    if not exchange.arrows:
-        return lifelines.line()
-    rows = _labelled_arrows(exchange, lifelines, 1.0)
-    if len(rows) > 1 and exchange.detail:
-        rows = _labelled_arrows(attrs.evolve(exchange, text=""), lifelines, 1.0)
-    return merge_spans(rows[-1])
 
 
 def _label(exchange: Exchange) -> str:
@@ -133,7 +84,7 @@ def _label(exchange: Exchange) -> str:
 
 
 def _labelled_event(exchange: Exchange, lifelines: Lifelines) -> list[Span]:
-    cells = _marked_cells(exchange, lifelines, 1.0)
+    cells = marked_cells(exchange, lifelines)
     label = _label(exchange)
     columns = sorted(lifelines.columns[name] for name in exchange.nodes if name in lifelines.columns)
     if not columns:
@@ -153,36 +104,29 @@ def _labelled_event(exchange: Exchange, lifelines: Lifelines) -> list[Span]:
 
 def _labelled_arrows(exchange: Exchange, lifelines: Lifelines, progress: float) -> list[list[Span]]:
     """Draw arrows with their name: at their heads while they move, and then on a shaft, beside them or above them."""
-    cells = [(mark.translate(LARGE_ENDS), ink) for mark, ink in _marked_cells(exchange, lifelines, progress)]
+    cells = [(mark.translate(LARGE_ENDS), ink) for mark, ink in marked_cells(exchange, lifelines, progress)]
     label = _label(exchange)
-    ends = sorted({_end_column(arrow, lifelines) for arrow in exchange.arrows})
+    ends = sorted({lifelines.columns[arrow.target] for arrow in exchange.arrows})
     ends = sorted({*ends, *(lifelines.columns[arrow.source] for arrow in exchange.arrows)})
-    is_solid = exchange.deliveries == {Delivery.ARRIVED}
-    place = _place_for_label(label, ends, cells, 0 if is_solid else BROKEN_SHAFT_MIN)
+    place = _place_for_label(label, ends, cells)
     rows = [cells] if place else [lifelines.cells(), cells]
-    if progress < 1 or any(arrow.progress < 1 for arrow in exchange.arrows):
+    if progress < 1:
         _write_moving_names(cells, exchange, lifelines, progress)
         return rows
     start, text = place or _centred((ends[0] + ends[-1]) // 2, f" {label} ", lifelines.width)
     _write(rows[0], start, text, exchange.ink)
-    if exchange.name_ink:
-        name = one_line(exchange.text)
-        _write(rows[0], start + text.index(name), name, exchange.name_ink)
     return rows
 
 
-def _place_for_label(label: str, ends: Sequence[int], cells: Sequence[Span], shaft_min: int) -> tuple[int, str] | None:
-    """Return the column and the text of a label in the row of the arrows that have these ends, if it fits.
-
-    It covers no head, and leaves `shaft_min` cells of the shaft.
-    """
+def _place_for_label(label: str, ends: Sequence[int], cells: Sequence[Span]) -> tuple[int, str] | None:
+    """Return the column and the text of a label in the row of the arrows that have these ends, if it fits."""
     if not label:
         return 0, ""
     length = cell_len(label)
     for left, right in sorted(pairwise(ends), key=lambda pair: pair[1] - pair[0]):  # a short one crosses no lifeline
         first = left + 2 if cells[left + 1][0] in HEADS else left + 1
         last = right - 2 if cells[right - 1][0] in HEADS else right - 1
-        if first + length + 1 + shaft_min <= last:  # with a space on each side
+        if first + length + 1 <= last:  # with a space on each side
             centred = (left + right - length + 1) // 2 - 1
             return max(first, min(centred, last - length - 1)), f" {label} "
     if ends[-1] + LABEL_OFFSET + length <= len(cells):
@@ -197,51 +141,16 @@ def _write_moving_names(cells: list[Span], exchange: Exchange, lifelines: Lifeli
     name = one_line(exchange.text)
     if not name:
         return
-    ink = exchange.name_ink or MOVING_INKS.get(exchange.ink, "title-focus")
-    live = [arrow for arrow in exchange.arrows if arrow.progress < 1]
-    for arrow in live:
-        _mark_as_under_way(cells, arrow, lifelines, ink)
+    ink = MOVING_INKS.get(exchange.ink, "title-focus")
     taken: set[int] = set()
-    for arrow in live or exchange.arrows:
+    for arrow in exchange.arrows:
         source, head = _extent(arrow, lifelines, progress)
         text = f" {name} ▶" if source < head else f"◀ {name} "
         start = head + 1 - cell_len(text) if source < head else head
-        if live:
-            start, text = _between_lifelines(start, text, arrow, lifelines)
         start = max(0, min(start, len(cells) - cell_len(text)))
         if taken.isdisjoint(range(start - 1, start + cell_len(text) + 1)):
             taken.update(range(start, start + cell_len(text)))
             _write(cells, start, text, ink)
-
-
-def _mark_as_under_way(cells: list[Span], arrow: Arrow, lifelines: Lifelines, ink: str) -> None:
-    """Fill the head of a live message, so that it never looks as if it had arrived, and dot the rest of its way."""
-    _, head = _extent(arrow, lifelines, 1.0)
-    cells[head] = cells[head][0], ink
-    for x in range(*sorted((head, lifelines.columns[arrow.target]))):
-        if cells[x][0] == " ":
-            cells[x] = "·", "quiet"
-
-
-def _between_lifelines(start: int, text: str, arrow: Arrow, lifelines: Lifelines) -> tuple[int, str]:
-    """Keep a live message's name off the lifelines, where it would seem to be that node's.
-
-    While the head crosses one, the name waits before it, without a head. A name that is too long for the room between
-    two lifelines only stops before its target.
-    """
-    source = lifelines.columns[arrow.source]
-    target = lifelines.columns[arrow.target]
-    length = cell_len(text)
-    if source < target:
-        start = min(max(start, source + 1), target - length)
-    else:
-        start = max(min(start, source - length), target + 1)
-    crossed = [x for x in lifelines.columns.values() if start <= x < start + length]
-    if len(crossed) != 1 or abs(crossed[0] - source) < length:
-        return start, text
-    if source < target:
-        return crossed[0] - length + 1, text[:-1]
-    return crossed[0] + 1, text[1:]
 
 
 def _centred(middle: int, text: str, width: int) -> tuple[int, str]:
@@ -265,20 +174,10 @@ def _drawable(arrows: Iterable[Arrow], lifelines: Lifelines) -> list[Arrow]:
     return [arrow for arrow in arrows if arrow.source in lifelines.columns and arrow.target in lifelines.columns]
 
 
-def _end_column(arrow: Arrow, lifelines: Lifelines) -> int:
-    """Return the column of the target's lifeline, or of the wall that stops a lost message."""
-    source = lifelines.columns[arrow.source]
-    target = lifelines.columns[arrow.target]
-    if arrow.delivery is not Delivery.LOST:
-        return target
-    walls = (x for x in lifelines.walls if min(source, target) < x < max(source, target))
-    return min(walls, key=lambda x: abs(x - source), default=target)
-
-
 def _extent(arrow: Arrow, lifelines: Lifelines, progress: float) -> tuple[int, int]:
     """Return the columns of an arrow's source and of its head, which ends up next to the target's lifeline."""
     source = lifelines.columns[arrow.source]
-    distance = _end_column(arrow, lifelines) - source
+    distance = lifelines.columns[arrow.target] - source
     length = max(1, round(min(progress, arrow.progress) * (abs(distance) - 1)))
     direction = 1 if distance > 0 else -1
     head = source + direction * length
@@ -287,7 +186,7 @@ def _extent(arrow: Arrow, lifelines: Lifelines, progress: float) -> tuple[int, i
     return source, head
 
 
-def _marked_cells(exchange: Exchange, lifelines: Lifelines, progress: float) -> list[Span]:
+def marked_cells(exchange: Exchange, lifelines: Lifelines, progress: float = 1.0) -> list[Span]:
     """Return the lifelines with the exchange's arrows and glyphs. Where shafts overlap, a solid one is on top."""
     marks = {lifelines.columns[name]: exchange.glyph for name in exchange.nodes if name in lifelines.columns}
     arrows = sorted(_drawable(exchange.arrows, lifelines), key=lambda arrow: arrow.delivery is Delivery.ARRIVED)

@@ -15,15 +15,13 @@ from swarmtui.console.model.observations import EventSeen, MarkSeen
 from swarmtui.objects.entry_contents import EntryContents, KeyChange
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Service, Task
-from swarmtui.wire.message_calls import MessageReport
 from swarmtui.wire.node_calls import LogLine, Mark
 
 POINTER_BYTES = 8
 SHARED = (Task, Service)  # these classes are not copied, because they are frozen, large and rarely change
 # These classes are pickled as tuples, which is twice as fast.
 TUPLE_GETTERS = {
-    cls: attrgetter(*attrs.fields_dict(cls))
-    for cls in (Event, Mark, LogLine, MarkSeen, EntryContents, KeyChange, MessageReport)
+    cls: attrgetter(*attrs.fields_dict(cls)) for cls in (Event, Mark, LogLine, MarkSeen, EntryContents, KeyChange)
 }
 
 

@@ -3,11 +3,13 @@
 Recordings get shared, so they never contain task output, and records are redacted as for a read-only observer.
 """
 
+from collections import deque
 from collections.abc import Iterator
 from pathlib import Path
 from typing import get_args
 
 import attrs
+import msgspec
 
 from swarmtui.client.recording_file import RecordingReader, RecordingWriter
 from swarmtui.console.history.older_records import with_current_specs
@@ -22,14 +24,21 @@ from swarmtui.console.model.observations import (
     Observation,
     OutputSeen,
     RecordsSeen,
+    StepsSeen,
 )
 from swarmtui.console.model.swarm_assessment import SWARM_PROFILE
+from swarmtui.objects.encoding.codec import converter
 from swarmtui.objects.events import Event
+from swarmtui.steps.step import StepBatch
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.node_calls import RecordsChanged
 from swarmtui.wire.rights import redact
 
 RECORDED = {cls.__name__: cls for cls in (Event, *get_args(Observation))}
+converter.register_unstructure_hook(StepBatch, msgspec.to_builtins)
+converter.register_structure_hook(StepBatch, lambda fields, _: msgspec.convert(fields, StepBatch))
+
+OPENING_BATCHES = 500  # how many earlier batches of steps a recording begins with
 LOG_END_ROWS = 20
 LINE_RECORDS_MAX = 500  # records per line, because the reader limits the line length
 
@@ -45,6 +54,7 @@ class Recorder:
         self._model = model
         self._writer: RecordingWriter | None = None
         self._latest: dict[tuple[type, str], TimedObservation] = {}
+        self._earlier_steps: deque[StepsSeen] = deque(maxlen=OPENING_BATCHES)
 
     @property
     def path(self) -> Path | None:
@@ -55,11 +65,15 @@ class Recorder:
         if isinstance(observation, NodeLinked | HostSeen | NodesSeen):
             key = type(observation), getattr(observation, "node", "")
             self._latest[key] = now, observation
+        elif isinstance(observation, StepsSeen) and observation.batch.steps:
+            self._earlier_steps.append(observation)
         self._write(observation, now)
 
     def start(self, path: Path, now: float) -> None:
         self._writer = RecordingWriter(path, self._model.manifest, now)
         self.events = 0
+        for steps in self._earlier_steps:
+            self._write(steps, now)
         for moment, observation in opening_observations(self._model, self._latest, now):
             self._write(observation, moment)
         self.flush()

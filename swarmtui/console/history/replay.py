@@ -17,6 +17,7 @@ from swarmtui.console.history.travel import NoSuchMoment, Travel
 from swarmtui.console.history.typed_time import parse_time_offset
 from swarmtui.console.model.fold import Model
 from swarmtui.console.view import TimeView
+from swarmtui.steps.step import Step
 
 SPEEDS = (0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 64.0)
 READ_AT_ONCE = 100  # observations per step
@@ -105,6 +106,10 @@ class Replay(Travel):
     def _show_search_result(self, moment: float | None, direction: int, searched_for: str) -> None:
         self._played_at = None
         super()._show_search_result(moment, direction, searched_for)
+
+    def show_step(self, step: Step) -> None:
+        self._played_at = None
+        super().show_step(step)
 
     def go_to(self, text: str) -> None:
         self._played_at = None

@@ -12,20 +12,24 @@ from operator import attrgetter
 import attrs
 
 from swarmtui.console.history.chunk import Chunk
+from swarmtui.console.history.event_steps import EventSteps
 from swarmtui.console.history.reorder_buffer import LATE_MAX_S, ReorderBuffer, TimedObservation
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.observations import EventSeen, MarkSeen, Observation, OpeningSeen, OutputSeen
+from swarmtui.console.model.observations import EventSeen, Observation, OpeningSeen, OutputSeen, StepsSeen
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import RaftRole, new_role
 from swarmtui.objects.manifest import Manifest
+from swarmtui.steps.history import StepHistory
 
 TIMELINE_BYTES_MAX = 12_000_000  # a full timeline costs two to three times this much process memory
 REWOUND_BYTES_FACTOR = 5  # the limit is this much higher while the user looks at the past, to fit the journals
 CHUNK_WEIGHT = 2_000  # a chunk also ends once its `weight` reaches this
 CHUNK_APPLY_MAX_S = 0.03  # a chunk ends once it takes this long to apply, so that a jump takes under 0.1 s
 COMPLETE_AFTER_S = 5.0  # the snapshot counts as complete after this long, even if some nodes have not responded
+STEPS_KEPT = 100_000  # of the steps before the timeline's beginning, more than these are dropped
+STEP_BYTES = TIMELINE_BYTES_MAX // STEPS_KEPT  # what a step counts towards that limit
 LANDMARKS_MAX = 5_000
 MARKER = "marker"  # the event kind of the user's markers
 
@@ -63,6 +67,8 @@ class Timeline:
         self.has_dropped_chunks = False
         self._is_rewound = False
         self.landmarks: list[Landmark] = []
+        self.steps = StepHistory()
+        self._event_steps = EventSteps()
         self._chunk_weight = chunk_weight or CHUNK_WEIGHT
         self._model = Model(manifest)
         self._chunks = [Chunk(self._model, 0.0, 0.0)]
@@ -80,6 +86,13 @@ class Timeline:
         """Add an observation that arrived at `now`. Task output is skipped, because the nodes store it."""
         if isinstance(observation, OutputSeen):
             return
+        if isinstance(observation, StepsSeen):
+            self.steps.add_batch(observation.batch)
+            self._chunks[-1].size += STEP_BYTES * len(observation.batch.steps)
+            return
+        if isinstance(observation, EventSeen) and observation.event.kind != EventKind.TASK:
+            for step in self._event_steps.steps_of(observation.event, self._model.names):
+                self.steps.add(step)
         if self._first_arrival_at == math.inf:
             self._first_arrival_at = self.begins = self.ends = now
         # If the clock was set back, shift all later times, so that moments never decrease.
@@ -180,6 +193,9 @@ class Timeline:
             del self._chunks[0]
             self.begins = max(self.begins, start)
             self.has_dropped_chunks = True
+            before_beginning = self.steps.position_at(self.wall_time(self.begins))
+            if (excess := min(before_beginning, len(self.steps) - STEPS_KEPT)) > 0:
+                self.steps.drop_before(excess)
 
     # ------------------------------------------------------------------------------------------------------- looking
 
@@ -206,27 +222,6 @@ class Timeline:
                 cursor.event = observation.event if observed_at == moment else cursor.model.events.events[-1]
         landmark_events = [landmark.event for landmark in self.landmarks if landmark.moment == moment]
         return cursor.model, landmark_events[-1] if landmark_events else cursor.event
-
-    def marks_since(self, term: int, index: int) -> list[MarkSeen]:
-        """Return the last mark of `term`'s leader without the entry at `index`, and all later marks of that term.
-
-        Return none if the timeline does not reach back that far.
-        """
-        newest_first: list[MarkSeen] = []
-        leader = ""
-        for chunk in reversed(self._chunks):
-            for _, seen in reversed(chunk.observations()):
-                if not isinstance(seen, MarkSeen):
-                    continue
-                mark = seen.mark
-                is_leading = mark.term == term and mark.raft_role == RaftRole.LEADER
-                if is_leading and mark.last >= index:
-                    leader = seen.node
-                elif is_leading or seen.node == leader:
-                    return [seen, *reversed(newest_first)]
-                if mark.term == term:
-                    newest_first.append(seen)
-        return []
 
     def next_event(self, moment: float, direction: int, words: str = "") -> float | None:
         """Return the moment of the next (1) or previous (-1) event that matches the filter `words`."""

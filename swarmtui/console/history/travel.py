@@ -10,9 +10,11 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.model.output_buffer import OutputBuffer
 from swarmtui.console.view import HeldView, TimeView
 from swarmtui.objects.events import YOU, Event
+from swarmtui.steps.step import Step
 from swarmtui.util.durations import clock_text
 
 REMEMBERED_S = 3600.0
+SAME_MOMENT_S = 0.02  # steps this close together are shown with one snapshot, because rebuilding it is slow
 MARKER_LETTERS_MAX = 200
 
 
@@ -81,6 +83,16 @@ class Travel:
                 model, moment, self.timeline.wall_time(moment), event if is_past else None, is_past=is_past
             )
         return self.held
+
+    def show_step(self, step: Step) -> None:
+        """Hold the view at a manager's step, which may be older than the timeline."""
+        held = self.hold()
+        moment = self.timeline.to_moment(step.time)
+        nearest = min(max(moment, self.timeline.begins), self.ends)
+        if held.step_key is None or abs(nearest - held.moment) > SAME_MOMENT_S:
+            held = self.show(nearest)
+        held.step_key = step.key
+        held.is_older_step = moment < self.timeline.begins
 
     def step_to_event(self, direction: int, words: str = "") -> None:
         """Move to the next (1) or previous (-1) event that matches the filter `words`."""

@@ -115,7 +115,7 @@ OUTPUT_KEYS: tuple[Key, ...] = (
         "f",
         "dev_key('full_screen')",
         "full",
-        "full screen; the nodes show their messages, then all tasks",
+        "full screen; the nodes show the Raft screen, then all tasks",
     ),
     Key("output.wrap", "w", "w", "dev_key('wrap')", "wrap", "toggle line wrapping"),
     Key("output.raw", "y", "y", "dev_key('raw')", "raw", "show lines of JSON raw, or formatted again"),
@@ -157,8 +157,15 @@ TEXT_KEYS: tuple[Key, ...] = (
     ),
 )
 TIME_KEYS: tuple[Key, ...] = (
-    Key("time.election", "i", "i", "replay_election", "replay", "play the last election again, slowly"),
-    Key("time.change", "I", "I", "replay_change", "replay", "play the selected entry or row, or your last change"),
+    Key(
+        "time.election",
+        "i",
+        "i",
+        "replay_election",
+        "replay",
+        "go to the last election; again, to the tasks that it restored",
+    ),
+    Key("time.change", "I", "I", "replay_change", "replay", "replay the selected entry or row, or your last change"),
     Key("time.back", "left_square_bracket", "[  ]", "step_to_event(-1)", "", "previous or next event"),
     Key("time.on", "right_square_bracket", "", "step_to_event(1)", "", ""),
     Key(
@@ -176,7 +183,7 @@ TIME_KEYS: tuple[Key, ...] = (
 )
 OTHER_KEYS: tuple[Key, ...] = (
     Key("view.detail", "enter", "enter", "show_details", "detail", "show details of the node, service or task"),
-    Key("view.election", "d", "d", "election", "diagram", "draw the selected or latest election as a sequence diagram"),
+    Key("view.election", "d", "d", "election", "election", "go to the selected or latest election, won or not"),
     Key("pane.raft", "1", "0  1–5", "show_pane(1)", "", "go to Nodes, Log, Services, Tasks, Output, Events"),
     Key("pane.services", "2", "", "show_pane(2)", "", ""),
     Key("pane.tasks", "3", "", "show_pane(3)", "", ""),
@@ -211,6 +218,17 @@ MOVES = (
     ("pgup pgdn", "scroll by page; from the list of services, their output"),
     ("home end", "go to the top, or to the bottom and follow new rows"),
 )
+STEP_KEYS = (  # on the Raft screen, these come before the others
+    ("left,pageup", "raft_key('step', -1)"),
+    ("right,pagedown", "raft_key('step', 1)"),
+    ("up,k", "raft_key('message', -1)"),
+    ("down,j", "raft_key('message', 1)"),
+    ("home,g", "raft_key('end', -1)"),
+    ("end,G", "raft_key('end', 1)"),
+    ("shift+tab", "raft_key('node', -1)"),
+    ("tab", "raft_key('node', 1)"),
+)
+
 KEYS: tuple[Key, ...] = (
     *CHANGE_KEYS,
     ROLE_KEY,
@@ -225,6 +243,9 @@ KEYS: tuple[Key, ...] = (
     *OTHER_KEYS,
 )
 KEY_BY_ID = {key.id: key for key in KEYS}
+_TEXT_PANE_IDS = ("view.filter", "tasks.past", "view.sort", "view.sort_back", "habit.k9s")
+_TEXT_PANE_KEYS = (*OUTPUT_KEYS, *TEXT_KEYS, *(KEY_BY_ID[id] for id in _TEXT_PANE_IDS))
+TEXT_PANE_ACTIONS = frozenset(key.action for key in _TEXT_PANE_KEYS if key.id != "view.full")
 CHANGING_ACTIONS = frozenset(key.action for key in KEYS if key.changes or key.id == "habit.k9s")
 
 

@@ -8,7 +8,7 @@
     output      a stream for each followed task (`output_streams`)
     usage       CPU and memory of the running tasks, every two seconds while they change (`usage`)
     values      once the user has used a key, each manager's value after it has applied entries (`value_follower`)
-    messages    while their diagram is open, a stream of each manager's Raft messages (`message_follower`)
+    steps       a stream of each manager's Raft steps (`step_follower`)
 
 Failures are reported as observations and retried until `stop` is called.
 """
@@ -27,9 +27,9 @@ from swarmtui.client.journals import FetchedJournal, fetch_journals
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.console.backend import EXIT_UNAVAILABLE, Sink
 from swarmtui.console.live.log_requests import LogRequests
-from swarmtui.console.live.message_follower import MessageFollower
 from swarmtui.console.live.output_streams import OutputStreams
 from swarmtui.console.live.records_follower import RecordsFollower
+from swarmtui.console.live.step_follower import StepFollower
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 from swarmtui.console.live.usage import report_usage
 from swarmtui.console.live.value_follower import ValueFollower
@@ -104,7 +104,7 @@ class ClusterLink:
         self._log_requests: LogRequests | None = None
         self._outputs: OutputStreams | None = None
         self._values: ValueFollower | None = None
-        self._messages: MessageFollower | None = None
+        self._steps: StepFollower | None = None
 
     # ---------------------------------------------------------------------------------------------- from the screen
 
@@ -121,10 +121,6 @@ class ClusterLink:
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         if self._outputs is not None:
             self._outputs.follow(tasks, restart=restart)
-
-    def follow_messages(self, managers: frozenset[str]) -> None:
-        if self._messages is not None:
-            self._messages.follow(managers)
 
     async def run(self, words: Sequence[str]) -> Answer:
         cluster = self._cluster
@@ -210,7 +206,7 @@ class ClusterLink:
             await self._on_connected(cluster, nursery)
             self._log_requests = LogRequests(cluster, self._emit, nursery)
             self._outputs = OutputStreams(cluster, self._emit, nursery, hides_credentials=self._is_shared)
-            self._messages = MessageFollower(cluster, self._emit, nursery)
+            self._steps = StepFollower(cluster, self._emit, nursery)
             nursery.start_soon(self._follow_nodes, cluster, nursery)
             nursery.start_soon(self._records_follower.run, cluster)
             nursery.start_soon(self._follow_host, cluster)
@@ -234,12 +230,14 @@ class ClusterLink:
 
         The manifest is read again after each poll of the host, which follows the host's event for each change.
         """
+        assert self._steps is not None
         reported_nodes: tuple[NodeEntry, ...] = ()
         scopes: dict[str, trio.CancelScope] = {}
         while True:
             nodes = cluster.manifest.nodes
             if nodes != reported_nodes:
                 self._emit(NodesSeen(nodes))
+                self._steps.follow({node.name for node in cluster.manifest.managers})
                 for node_id in scopes.keys() - {node.id for node in nodes}:
                     scopes.pop(node_id).cancel()
                 for node in nodes:
@@ -265,7 +263,7 @@ class ClusterLink:
     async def _observe_node(self, cluster: Cluster, node: str) -> None:
         """Stream one node's status updates and events, reconnecting with backoff."""
         assert self._values is not None
-        assert self._messages is not None
+        assert self._steps is not None
         seq = -1
         started_at = 0.0
         pause = RETRY_S
@@ -273,7 +271,7 @@ class ClusterLink:
             try:
                 report = await self._fetch_report(cluster, node)
                 if report is not None:
-                    self._messages.on_node_linked(node)
+                    self._steps.on_node_linked(node)
                     if report.started_at != started_at:  # a restarted node numbers its events from 1 again
                         seq = -1
                         started_at = report.started_at

@@ -51,9 +51,6 @@ class SwarmLink:
     def fetch_log(self, node: str, first: int, last: int) -> None:
         """Do nothing, because Docker does not expose its Raft log."""
 
-    def follow_messages(self, managers: frozenset[str]) -> None:
-        """Do nothing, because Docker does not report its Raft messages."""
-
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         if self._output is not None and self._last_poll.snapshot is not None:
             self._output.follow({id for _, id in tasks}, self._last_poll.snapshot, restart=restart)

@@ -9,8 +9,8 @@ from swarmtui.console.model.observations import (
     HostSeen,
     LogSeen,
     MarkSeen,
-    MessagesSeen,
     Observation,
+    StepsSeen,
     SwarmSeen,
     UsageSeen,
 )
@@ -29,6 +29,7 @@ class DirtyFlags:
     def __init__(self) -> None:
         self.log_positions = False  # a log has grown, or more of it is committed
         self.log_entries = False  # requested entries have arrived
+        self.steps = False
         self.anything_else = False
         self._marks: dict[str, Mark] = {}  # the last of each node
         self._polled: dict[type, Observation] = {}  # the last of each kind
@@ -39,8 +40,8 @@ class DirtyFlags:
                 self._add_mark(node, mark)
             case ConnectionsSeen():
                 pass  # these arrive just before the repaint that happens every second anyway
-            case MessagesSeen():
-                pass  # `LiveMessages` knows when its diagram changes
+            case StepsSeen():
+                self.steps = True
             case LogSeen():
                 self.log_entries = True
             case HostSeen() | UsageSeen():
@@ -53,6 +54,7 @@ class DirtyFlags:
     def clear(self) -> None:
         self.log_positions = False
         self.log_entries = False
+        self.steps = False
         self.anything_else = False
 
     def _add_mark(self, node: str, mark: Mark) -> None:

@@ -1,7 +1,7 @@
 """Defines an exchange, which is one row of a sequence diagram: some messages of one kind, or what some nodes did."""
 
 import enum
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Iterable
 from typing import NamedTuple
 
 import attrs
@@ -30,16 +30,10 @@ class Exchange:
     arrows: tuple[Arrow, ...] = ()
     nodes: tuple[str, ...] = ()
     glyph: str = "●"  # marks an event on its lifeline
-    group: Hashable = None  # exchanges of the same group may be merged
-    name_ink: str = ""  # set if the name has a background of its own, like a chip
 
     @property
     def participants(self) -> set[str]:
         return {*self.nodes, *(name for arrow in self.arrows for name in (arrow.source, arrow.target))}
-
-    @property
-    def deliveries(self) -> frozenset[Delivery]:
-        return frozenset(arrow.delivery for arrow in self.arrows)
 
 
 def messages(text: str, arrows: Iterable[Arrow], ink: str = "", detail: str = "") -> Exchange:
@@ -48,9 +42,3 @@ def messages(text: str, arrows: Iterable[Arrow], ink: str = "", detail: str = ""
 
 def event_at(node: str, text: str, ink: str = "", detail: str = "", glyph: str = "●") -> Exchange:
     return Exchange(text, detail, ink, nodes=(node,), glyph=glyph)
-
-
-def merged(exchanges: Sequence[Exchange]) -> Exchange:
-    """Return the first exchange with the arrows of all, each once."""
-    arrows = dict.fromkeys(arrow for exchange in exchanges for arrow in exchange.arrows)
-    return attrs.evolve(exchanges[0], arrows=tuple(arrows))

@@ -27,7 +27,6 @@ from swarmtui.console.model.key_values import KeyUsed, UsedKeys, ValueSeen
 from swarmtui.console.model.leaderships import Leaderships
 from swarmtui.console.model.locks import LocksSeen
 from swarmtui.console.model.log_cache import LogCache
-from swarmtui.console.model.messages.live_messages import LiveMessages
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
 from swarmtui.console.model.node_knowledge import NodeKnowledge
 from swarmtui.console.model.node_rows import node_rows
@@ -73,7 +72,6 @@ class Model:
         self.host = HostKnowledge()
         self.records = RecordCache()
         self.log = LogCache()
-        self.messages = LiveMessages()
         self.events = EventBuffer()
         self.output = OutputBuffer()
         self.connections = ConnectionHistory()
@@ -113,11 +111,6 @@ class Model:
             case observations.MarkSeen(name, mark):
                 if (node := self._node(name)) is not None:
                     self._apply_mark(node, mark, now)
-            case observations.MessagesSeen(name, batch):
-                dead = [node.name for node in self.nodes.values() if node.condition(now).is_dead]
-                self.messages.add(name, batch, self.names, self.used_keys.last_key, dead)
-            case observations.MessagesUnwatched(refusal):
-                self.messages = LiveMessages(refusal)
             case observations.EventSeen(event):
                 self.events.add(event)
                 self._apply_event(event, now)

@@ -95,6 +95,10 @@ class UsedKeys:
         return tuple(reversed(self._by_key.values()))
 
     @property
+    def shown(self) -> KeyValues | None:
+        return None if self.is_put_away else self._by_key.get(self.last_key)
+
+    @property
     def last_key(self) -> str:
         return next(reversed(self._by_key), "")
 

@@ -13,8 +13,8 @@ from swarmtui.health.managers.split import SwarmSide
 from swarmtui.objects.edits import EditStep
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
+from swarmtui.steps.step import StepBatch
 from swarmtui.wire.host_calls import ConnectionCounts, HostReport
-from swarmtui.wire.message_calls import MessageReports
 from swarmtui.wire.node_calls import LogLines, Mark, NodeReport, RecordsChanged
 from swarmtui.wire.task_calls import OutputLines
 
@@ -52,18 +52,10 @@ class MarkSeen:
 
 
 @attrs.frozen
-class MessagesSeen:
-    """The Raft messages that a manager has just sent and received."""
+class StepsSeen:
+    """A manager's Raft steps. The timeline keeps them, and the model has no use for them."""
 
-    node: str
-    batch: MessageReports
-
-
-@attrs.frozen
-class MessagesUnwatched:
-    """No messages are reported from now on, because the diagram was closed or for the reason in `refusal`."""
-
-    refusal: str = ""
+    batch: StepBatch
 
 
 @attrs.frozen
@@ -182,8 +174,7 @@ Observation = (
     | NodesSeen
     | NodeLost
     | MarkSeen
-    | MessagesSeen
-    | MessagesUnwatched
+    | StepsSeen
     | EventSeen
     | RecordsSeen
     | HostSeen

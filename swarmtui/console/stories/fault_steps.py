@@ -3,7 +3,6 @@
 import math
 from collections.abc import Collection, Iterable, Sequence
 
-from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.exchange import Exchange
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.stories.story import Phase, Scene, Step
@@ -51,27 +50,6 @@ def same_command(fault: Event, events: Iterable[Event]) -> list[Event]:
         order = _order(fault)
         same = [event for event in events if _order(event) == order] if order else []
     return same or [fault]
-
-
-def by_command(faults: Iterable[Event]) -> list[list[Event]]:
-    """Group faults and repairs, which are in time order, by the command that they came from."""
-    groups: list[list[Event]] = []
-    for fault in faults:
-        if groups and _is_of_same_command(groups[-1], fault):
-            groups[-1].append(fault)
-        else:
-            groups.append([fault])
-    return groups
-
-
-def _is_of_same_command(group: Sequence[Event], later: Event) -> bool:
-    first = group[0]
-    is_close = later.time - group[-1].time < SAME_HEAL_S
-    if ends_fault(first):
-        return is_close and ends_fault(later)
-    if ends_fault(later):
-        return is_close and _replaces(group[-1], later)
-    return is_close or (_order(first) is not None and _order(first) == _order(later))
 
 
 def _replaces(beginning: Event, end: Event) -> bool:
@@ -139,10 +117,6 @@ def _healed_power_fault(event: Event) -> HostFault | None:
     if fault is None or not ends_fault(event) or event.node != YOU:
         return None
     return fault if fault.nodes and traits_of(fault.kind).is_power else None
-
-
-def votes_needed(snapshot: ClusterSnapshot) -> str:
-    return f"A leader needs the votes of {snapshot.quorum.needed} of the {len(snapshot.voters)} managers."
 
 
 def _fault_mark(event: Event) -> Exchange:

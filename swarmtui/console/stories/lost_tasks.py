@@ -6,8 +6,7 @@ from collections.abc import Collection, Sequence
 import attrs
 
 from swarmtui.console.model.exchange import event_at
-from swarmtui.console.stories.fault_steps import ended_nodes, next_command_time
-from swarmtui.console.stories.quorum_steps import Outage
+from swarmtui.console.stories.fault_steps import ended_nodes
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import FollowedTask, Phase, Step
 from swarmtui.console.stories.task_facts import FAILED, NewTask, new_tasks
@@ -44,10 +43,10 @@ def _old_node(task: NewTask) -> str | None:
     return replacement.node if replacement else None
 
 
-def after_faults(faults: Sequence[Event], reports: Reports, since: float = 0.0, outage: Outage | None = None) -> Sequel:
-    """Follow a task that these faults ended, or that was on a node which they took away and was replaced `since`.
+def after_faults(faults: Sequence[Event], reports: Reports, *, has_lost_quorum: bool = False) -> Sequel:
+    """Follow a task that these faults ended, or that was on a node which they took away or have brought back.
 
-    After a lost quorum, the `outage`, the tasks that earlier faults took away wait too.
+    Without a quorum, the tasks that earlier faults took away wait too.
     """
     tasks = new_tasks(reports)
     signalled = {fault.object for fault in faults}
@@ -58,30 +57,18 @@ def after_faults(faults: Sequence[Event], reports: Reports, since: float = 0.0, 
     missing_ids = set()
     for event in faults:
         fault = HostFault.from_event(event)
-        if fault is None or fault.action == FaultAction.END:
-            continue
-        for node in (node for node in snapshot.nodes if node.name in fault.nodes):
+        names = fault.nodes if fault is not None else ended_nodes(event)
+        for node in (node for node in snapshot.nodes if node.name in names):
             end = _next_fault_time(node.name, event, reports)
             replacements = replacements_on({node.id}, ReplacementCause.LOST, reports)
-            lost |= {task.id: task for task in replacements if max(since, event.time) < task.created.time < end}
+            lost |= {task.id: task for task in replacements if event.time < task.created.time < end}
             if end == math.inf and (node.cut_off or not node.condition.is_responding):
                 missing_ids.add(node.id)
-    waiting = waiting_for_replacement(missing_ids, reports) if outage is None else _waiting_since(outage, reports)
+    waiting = _waiting_for_quorum(reports) if has_lost_quorum else waiting_for_replacement(missing_ids, reports)
     if not lost:
         return None, waiting
     followed, steps = follow_one(list(lost.values()), reports)
     return followed, [*_detection(lost[followed.new_id], faults[0].time, reports), *steps, *waiting]
-
-
-def _waiting_since(outage: Outage, reports: Reports) -> list[Step]:
-    """Return a step for the tasks that still wait, unless a later command can be the cause."""
-    if outage.recovery is None:
-        return _waiting_for_quorum(reports)
-    if next_command_time(outage.recovery.faults, reports.events) < math.inf:
-        return []
-    nodes = reports.snapshot.nodes
-    missing_ids = {node.id for node in nodes if node.cut_off or not node.condition.is_responding}
-    return waiting_for_replacement(missing_ids, reports)
 
 
 def _next_fault_time(node: str, after: Event, reports: Reports) -> float:
@@ -133,7 +120,7 @@ def waiting_for_replacement(node_ids: Collection[str], reports: Reports) -> list
 
 
 def _waiting_for_quorum(reports: Reports) -> list[Step]:
-    """Return a step that counts the tasks which wait for a majority, whichever fault ended them, if any do."""
+    """Return a step that counts the tasks which wait for a majority, whichever fault ended them."""
     snapshot = reports.snapshot
     silent = {node.name for node in snapshot.nodes if not node.condition.is_responding}
     jobs = {service.name for service in snapshot.services if service.is_job}
@@ -146,10 +133,10 @@ def _waiting_for_quorum(reports: Reports) -> list[Step]:
             waiting.add(task.name)
         elif task.is_running and not is_out_of_reach:
             running.append(task.name)
-    if not waiting:
+    if not waiting and not running:
         return []
     reason = "there is no quorum" if snapshot.leadership.name else "there is no leader"
-    text = f"{_tasks_are(waiting)} not replaced yet: {reason}"
+    text = f"{_tasks_are(waiting)} not replaced yet: {reason}" if waiting else f"nothing is scheduled: {reason}"
     why = "Only a leader with a majority can schedule a task."
     if running:
         why += f" Tasks keep running without a leader or a majority, so {_tasks_are(running)} still running."

@@ -1,24 +1,18 @@
-"""Collects what a story is made from."""
-
-from collections.abc import Callable, Sequence
+"""Collects what a replay is made from."""
 
 import attrs
 
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.model.log_cache import LogCache
-from swarmtui.console.model.observations import MarkSeen
 from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.objects.events import Event
+from swarmtui.steps.history import StepHistory
 
 
 @attrs.frozen
 class Reports:
-    """What the nodes had reported by the time of the snapshot. `marks_since` is that method of a `Timeline`."""
+    """What the nodes had reported by the time of the snapshot. That includes the `steps` up to `position`."""
 
     snapshot: ClusterSnapshot
-    log: LogCache
     events: list[Event] = attrs.field(converter=in_causal_order)
-    marks_since: Callable[[int, int], Sequence[MarkSeen]] = lambda term, index: ()
-
-    def leader_of(self, term: int) -> str:
-        return next((name for name, led_term, _ in self.snapshot.leaders if led_term == term), "")
+    steps: StepHistory = attrs.field(factory=StepHistory)
+    position: int = -1

@@ -18,6 +18,7 @@ from swarmtui.console.drawing.ink import needs_ascii
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.panes.base.line_widget import LineWidget
+from swarmtui.console.raft_screen.block import Block
 from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_files import unused_paths
@@ -27,12 +28,13 @@ from swarmtui.lab.challenges import CHALLENGES
 from swarmtui.lab.moves import InvalidMove, default_next_move, message_name
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import LabRun
-from swarmtui.lab.screen.keys import HELP, KEY_OF_SHOWN, KEYS, draw_keys
+from swarmtui.lab.screen.keys import ADVICE_FOR_OTHER_KEYS, HELP, KEY_OF_SHOWN, KEYS, draw_keys
 from swarmtui.lab.screen.layout import draw_body, draw_header
-from swarmtui.lab.screen.view import Block, LabView
+from swarmtui.lab.screen.view import LabView
 from swarmtui.lab.script import Script, find_script
+from swarmtui.steps.passages import is_landmark
 
-RUN_INTERVAL_S = 0.6
+RUN_INTERVALS_S = (0.15, 0.3, 0.6, 1.2, 2.4)
 
 
 class Canvas(LineWidget):
@@ -50,8 +52,8 @@ class Canvas(LineWidget):
         self.show_lines(self.block.lines)
 
     async def on_click(self, event: events.Click) -> None:
-        if action := self.block.action_at(event.x, event.y):
-            await self.app.run_action(action)
+        if target := self.block.target_at(event.x, event.y):
+            await self.app.run_action(f"{'select_node' if isinstance(target, str) else 'click_message'}({target!r})")
         elif self.id == "keys":
             shown_key = clicked_key(self.spans_before_click(event.x, event.y))
             if shown_key:
@@ -89,7 +91,7 @@ class Menu(Dialog[str]):
 class LabScreen(Screen[None]):
     BINDINGS: ClassVar[list[BindingType]] = [
         *(Binding(key.keys, f"app.{key.action}") for key in KEYS),
-        *(Binding(digit, f"app.select_node('n{digit}')") for digit in "12345"),
+        *(Binding(keys, f"app.advise({keys!r})") for keys in ADVICE_FOR_OTHER_KEYS),
     ]
 
     DEFAULT_CSS = """
@@ -133,7 +135,7 @@ class LabApp(ShareableApp):
         self._restore_signals = leave_on_signals(
             lambda number: loop.call_soon_threadsafe(self.exit, None, 128 + number)
         )
-        self.set_interval(RUN_INTERVAL_S, self.run_one_move)
+        self._run_timer = self.set_interval(self.lab.interval_s, self.run_one_move)
 
     def on_unmount(self) -> None:
         self._restore_signals()
@@ -192,9 +194,9 @@ class LabApp(ShareableApp):
             if id in run.cluster.nodes:
                 self.lab.node = id
 
-    def action_next_node(self) -> None:
+    def action_next_node(self, steps: int) -> None:
         ids = list(self.lab.run.cluster.nodes)
-        self.action_select_node(ids[(ids.index(self.lab.node) + 1) % len(ids)])
+        self.action_select_node(ids[(ids.index(self.lab.node) + steps) % len(ids)])
 
     # ---- moves ----
 
@@ -204,15 +206,12 @@ class LabApp(ShareableApp):
 
     def action_apply_to_message(self, verb: str) -> None:
         if self.lab.selected_message is None:
-            self.show_notice("No messages are in flight. Press t to expire the selected node's timer.")
+            self.show_notice("No messages are in flight. Press T to expire the selected node's timer.")
         else:
             self.action_make_move(f"{verb} {message_name(self.lab.run.cluster, self.lab.selected_message)}")
 
     def action_apply_to_node(self, verb: str) -> None:
         self.action_make_move(f"{verb} {self.lab.node}")
-
-    def action_crash_or_restart(self) -> None:
-        self.action_apply_to_node("crash" if self.lab.run.cluster.nodes[self.lab.node].core else "restart")
 
     def action_toggle_disk_stall(self) -> None:
         self.action_apply_to_node("sync" if self.lab.run.cluster.nodes[self.lab.node].is_stalled else "stall")
@@ -246,6 +245,22 @@ class LabApp(ShareableApp):
     def action_step(self, moves: int) -> None:
         with self.redraw_after_change(pause=True) as run:
             run.go_to(run.position + moves)
+
+    def action_pace(self, slower_steps: int) -> None:
+        position = RUN_INTERVALS_S.index(self.lab.interval_s) + slower_steps
+        self.lab.interval_s = RUN_INTERVALS_S[max(0, min(position, len(RUN_INTERVALS_S) - 1))]
+        self._run_timer.stop()
+        self._run_timer = self.set_interval(self.lab.interval_s, self.run_one_move)
+        self.show_notice(f"Space plays a move every {self.lab.interval_s:g} s.")
+
+    def action_to_landmark(self, direction: int) -> None:
+        """Step until a move has a win, a fault or an overwritten entry, or there are no more moves."""
+        with self.redraw_after_change(pause=True) as run:
+            while 0 <= run.position + direction <= len(run.steps):
+                run.go_to(run.position + direction)
+                history, _ = run.history()
+                if run.played and any(is_landmark(history, step) for step in run.played[-1].node_steps):
+                    return
 
     def action_go_to_start(self) -> None:
         with self.redraw_after_change(pause=True, is_stepping=False) as run:
@@ -285,6 +300,11 @@ class LabApp(ShareableApp):
         with self.redraw_after_change(is_stepping=self.lab.is_stepping) as run:
             if run.challenge:
                 self.lab.hint = (self.lab.hint + 1) % (len(run.challenge.hints) + 1)
+            if not run.challenge or run.cluster.separated:
+                self.lab.notice = "H heals the partition."
+
+    def action_advise(self, keys: str) -> None:
+        self.show_notice(ADVICE_FOR_OTHER_KEYS[keys])
 
     def action_menu(self) -> None:
         empty_labs = {f"{size} nodes": Script(nodes=size) for size in (3, 5)}
@@ -296,10 +316,11 @@ class LabApp(ShareableApp):
 
         def open_choice(name: str | None) -> None:
             if name is not None:
-                self.lab = LabView(LabRun(empty_labs.get(name) or find_script(name, Path())))
+                run = LabRun(empty_labs.get(name) or find_script(name, Path()))
+                self.lab = LabView(run, interval_s=self.lab.interval_s)
                 self.redraw()
 
-        if self._confirm_discard("m"):
+        if self._confirm_discard("n"):
             self.push_screen(Menu("Scenes and challenges", choices), open_choice)
 
     def action_save(self) -> None:
@@ -329,6 +350,7 @@ class LabApp(ShareableApp):
 
     def action_theme(self) -> None:
         self.theme_switcher.switch_to_next()
+        self.show_notice(f"The theme is {self.theme}. T expires a timer.")
 
     def action_help(self) -> None:
         self.push_screen(TextPage("The Raft lab", HELP, ascii_only=self.speaks_ascii))

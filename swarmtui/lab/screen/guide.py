@@ -2,16 +2,16 @@
 
 from swarmtui.console.drawing.caption import caption_frame, wrap_paragraph
 from swarmtui.console.drawing.ink import PLAIN, Line, Span
+from swarmtui.console.raft_screen.block import Block
 from swarmtui.explain.explanation import join_names
 from swarmtui.lab.challenges import Challenge
-from swarmtui.lab.narration import LabEventKind
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import LabRun, Played
-from swarmtui.lab.screen.view import Block, LabView
+from swarmtui.lab.screen.view import LabView
 
 WELCOME = (
-    "Nothing happens until you make a move. Press t to expire n1's election timer and Enter to deliver "
-    "each message, or m for guided scenes and challenges."
+    "Nothing happens until you make a move. Press T to expire n1's election timer and Enter to deliver "
+    "each message, or n for guided scenes and challenges."
 )
 
 
@@ -65,7 +65,7 @@ def _next_key_hint(view: LabView) -> list[Span]:
     if run.is_at_end:
         if run.script.rule:
             return _key_hint("o", "goes back to where the rule matters")
-        return _key_hint("m", "opens another scene")
+        return _key_hint("n", "opens another scene")
     if run.scripted_move_count < run.position:
         return _key_hint("PgDn", "undoes your moves and continues the scene")
     if not run.position:
@@ -113,8 +113,7 @@ def _latest_result(view: LabView, width: int) -> list[Line]:
 
 def _describe_stops(view: LabView) -> str:
     """Name the nodes that have just stopped by themselves, or return ""."""
-    events = (event for played in view.run.played[view.highlight_start :] for event in played.events)
-    names = {event.node for event in events if event.kind is LabEventKind.STOPPED}
+    names = {*played.stopped for played in view.run.played[view.highlight_start :]}
     return f"{join_names(names)} noticed the damage and stopped." if names else ""
 
 

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from swarmtui.console.drawing.bars import KeyHint, key_row
 from swarmtui.console.drawing.ink import Line
-from swarmtui.lab.screen.legend import SIGNS
+from swarmtui.console.raft_screen.signs import SIGNS
 from swarmtui.lab.screen.view import LabView
 
 
@@ -16,40 +16,59 @@ class LabKey(NamedTuple):
     help: str
 
 
+# A key that the console has on its Raft screen means the same here.
 KEYS = (
     LabKey("up,k", "↑", "move_cursor(-1)", "Select the previous message"),
     LabKey("down,j", "↓", "move_cursor(1)", "Select the next message"),
     LabKey("enter", "enter", "apply_to_message('deliver')", "Deliver the selected message (or click it)"),
-    LabKey("d", "d", "apply_to_message('drop')", "Drop it"),
-    LabKey("u", "u", "apply_to_message('duplicate')", "Duplicate it"),
+    LabKey("delete,backspace", "del", "apply_to_message('drop')", "Drop it (also backspace)"),
+    LabKey("C", "C", "apply_to_message('duplicate')", "Copy it, so that it can arrive twice"),
     LabKey("a", "a", "make_move('settle')", "Deliver all messages, and those that they cause"),
-    LabKey("D", "D", "make_move('drop all')", "Drop all messages"),
+    LabKey("Z", "Z", "make_move('drop all')", "Drop all messages"),
     LabKey("space", "space", "toggle_running", "Run or pause"),
+    LabKey("minus", "-", "pace(1)", "Run more slowly"),
+    LabKey("plus", "+", "pace(-1)", "Run faster"),
     LabKey("left", "←", "step(-1)", "Step back; a new move replaces the later ones"),
     LabKey("right", "→", "step(1)", "Step forward"),
-    LabKey("tab", "tab", "next_node", "Select the next node (or press 1 to 5, or click it)"),
-    LabKey("t", "t", "apply_to_node('timeout')", "Expire its election timer, or a leader's heartbeat timer"),
-    LabKey("w", "w", "apply_to_node('write')", "Send it a write"),
-    LabKey("r", "r", "apply_to_node('read')", "Send it a read"),
-    LabKey("c", "c", "crash_or_restart", "Crash or restart it"),
-    LabKey("p", "p", "partition", "Move it to the other side of the partition"),
-    LabKey("h", "h", "make_move('heal')", "Heal the partition"),
-    LabKey("f", "f", "toggle_disk_stall", "Stall or sync its disk"),
+    LabKey("left_curly_bracket", "{", "to_landmark(-1)", "Go back to the last election or fault"),
+    LabKey("right_curly_bracket", "}", "to_landmark(1)", "Go forward to the next one"),
+    LabKey("tab", "tab", "next_node(1)", "Select the next node (or click it)"),
+    LabKey("shift+tab", "S-tab", "next_node(-1)", "Select the previous node"),
+    LabKey("T", "T", "apply_to_node('timeout')", "Expire its election timer, or a leader's heartbeat timer"),
+    LabKey("W", "W", "apply_to_node('write')", "Send it a write"),
+    LabKey("V", "V", "apply_to_node('read')", "Ask it for the value"),
+    LabKey("K", "K", "apply_to_node('crash')", "Kill it, like a power failure"),
+    LabKey("R", "R", "apply_to_node('restart')", "Start it again"),
+    LabKey("X", "X", "partition", "Move it to the other side of the partition"),
+    LabKey("H", "H", "make_move('heal')", "Heal the partition"),
+    LabKey("F", "F", "toggle_disk_stall", "Stall or sync its disk"),
     LabKey("pagedown,full_stop", "PgDn", "next_page", "Play the scene's next page (also .)"),
     LabKey("pageup,comma", "PgUp", "previous_page", "Go back one page (also ,)"),
     LabKey("home", "Home", "go_to_start", "Go back to the start"),
     LabKey("o", "o", "toggle_rule", "Switch a rule off or on, and go back to where the two runs part"),
-    LabKey("i", "i", "hint", "Show a challenge's next hint"),
-    LabKey("m", "m", "menu", "Open a scene or challenge"),
+    LabKey("h", "h", "hint", "Show a challenge's next hint"),
+    LabKey("n", "n", "menu", "Open a scene or challenge"),
     LabKey("s", "s", "save", "Save the moves so far as a script"),
-    LabKey("T", "T", "theme", "Switch to the next theme"),
+    LabKey("t", "t", "theme", "Switch to the next theme"),
     LabKey("question_mark", "?", "help", "Show this page"),
     LabKey("q,ctrl+c", "q", "leave", "Quit"),
 )
-
+ADVICE_FOR_OTHER_KEYS = {
+    "w": "W writes.",
+    "c": "K kills the selected node, and R starts it again.",
+    "r": "V reads the value, and R starts a node again.",
+    "p": "X moves the selected node to the other side of the partition.",
+    "f": "F stalls or syncs the selected node's disk.",
+    "d": "Delete or Backspace drops the selected message.",
+    "D": "Z drops all messages.",
+    "u": "C copies the selected message, and ← takes a move back.",
+    "i": "h shows a challenge's hint.",
+    "m": "n opens the scenes and challenges.",
+    "1,2,3,4,5": "Tab selects the next node.",
+}
 KEY_OF_SHOWN = {key.shown: key.keys.split(",")[0] for key in KEYS}  # for a click on a key in the bottom row
 
-HELP = (*(f"{sign:7}{meaning}" for sign, _, meaning in SIGNS), "", *(f"{key.shown:7}{key.help}" for key in KEYS))
+HELP = (*(f"{sign:7}{meaning}" for sign, meaning in SIGNS), "", *(f"{key.shown:7}{key.help}" for key in KEYS))
 HINTS_MAX = 6
 PERMANENT_HINTS = (("?", "help"), ("q", "quit"))
 
@@ -68,7 +87,7 @@ def _page_keys(view: LabView) -> Iterator[KeyHint]:
     yield "o", "rule on" if run.script.without else "rule off"
     if run.position < len(run.steps):
         yield "→", "one move"
-    yield "m", "scenes"
+    yield "n", "scenes"
 
 
 def _move_keys(view: LabView) -> Iterator[KeyHint]:
@@ -78,23 +97,23 @@ def _move_keys(view: LabView) -> Iterator[KeyHint]:
     if view.is_running:
         yield "space", "pause"
     if run.challenge:
-        yield ("s", "save") if run.moves_to_solve else ("i", "hint")
+        yield ("s", "save") if run.moves_to_solve else ("h", "hint")
     if run.page_start_positions:
         yield "PgDn", "next"
     if run.position < len(run.steps):
         yield "→", "forward"
-    network_hint = ("h", "heal") if run.cluster.separated else ("p", "partition")
+    network_hint = ("H", "heal") if run.cluster.separated else ("X", "partition")
     if run.cluster.in_flight:
-        yield from (("enter", "deliver"), ("a", "all"), ("d", "drop"), ("↓", "select"))
+        yield from (("enter", "deliver"), ("a", "all"), ("del", "drop"), ("↓", "select"))
     elif node.core is None:
-        yield from (("c", f"restart {node.id}"), ("tab", "node"), network_hint)
+        yield from (("R", f"start {node.id}"), ("tab", "node"), network_hint)
     else:
         if node.is_leader:
             commits = [other.core.log.commit for other in run.cluster.nodes.values() if other.core is not None]
             if min(commits) < node.core.log.commit:  # a follower learns of a commit only from the next message
-                yield "t", "heartbeat"
-            yield from (("w", f"write to {node.id}"), ("r", "read"))
+                yield "T", "heartbeat"
+            yield from (("W", f"write to {node.id}"), ("V", "read"))
         else:
-            yield "t", f"timeout {node.id}"
-        yield from (("tab", "node"), ("c", "crash"), network_hint)
-    yield ("←", "back") if run.position else ("m", "scenes")
+            yield "T", f"timeout {node.id}"
+        yield from (("tab", "node"), ("K", "kill"), network_hint)
+    yield ("←", "back") if run.position else ("n", "scenes")

@@ -1,12 +1,10 @@
-"""The input of the panes (`LabView`) and their output (`Block`)."""
-
-from collections.abc import Sequence
+"""Holds a run and what the user has selected in it."""
 
 import attrs
 
-from swarmtui.console.drawing.frame import framed
-from swarmtui.console.drawing.ink import Line, Pen, Span
 from swarmtui.lab.run import LabRun, Played
+
+RUN_INTERVAL_S = 0.6
 
 
 @attrs.define
@@ -26,6 +24,7 @@ class LabView:
     # Switching a rule on or off replays the run up to the first move that now has a different result. This is the
     # result that the move had before, which the screen shows beside the new one until the user's next action.
     result_before_switch: Played | None = None
+    interval_s: float = RUN_INTERVAL_S  # between automatic moves
     notice: str = ""  # a message for the user, such as why a move is invalid
 
     @property
@@ -57,60 +56,3 @@ class LabView:
         """The number of the message at the cursor, or None if none is in flight."""
         numbers = list(self.run.cluster.in_flight)
         return numbers[min(self.cursor, len(numbers) - 1)] if numbers else None
-
-
-@attrs.define
-class Block:
-    """Lines of a given width.
-
-    `targets` holds the row, the columns and the action of each clickable area. An action is a Textual action string,
-    such as `select_node('n2')`.
-    """
-
-    width: int
-    lines: list[Line] = attrs.field(factory=list)
-    targets: list[tuple[int, range, str]] = attrs.field(factory=list)
-
-    @property
-    def height(self) -> int:
-        return len(self.lines)
-
-    def add(self, line: Line, action: str = "") -> Block:
-        """Append a line and return this block. If `action` is given, a click anywhere on the line runs it."""
-        if action:
-            self.targets.append((self.height, range(self.width), action))
-        self.lines.append(line)
-        return self
-
-    def in_frame(self, height: int, title: str, detail: Sequence[Span] = (), footer: Sequence[Span] = ()) -> Block:
-        """Return the block with a frame around it, `height` rows high in all.
-
-        The width stays the same, so the lines must leave room for the frame. `title` and `detail` are written into the
-        frame's top edge, and `footer` into its bottom edge.
-        """
-        lines = framed(self.lines, self.width, height, [(f" {title} ", "title")], detail, footer=footer)
-        return Block(self.width, lines, [(y + 1, columns, action) for y, columns, action in self.targets])
-
-    def append_below(self, *others: Block) -> Block:
-        """Append the lines and clickable areas of other blocks to this one, and return it."""
-        for other in others:
-            self.targets += [(y + self.height, columns, action) for y, columns, action in other.targets]
-            self.lines += other.lines
-        return self
-
-    def joined_with(self, right: Block) -> Block:
-        """Return a new block with `right` to the right of this one. Both must have the same height."""
-        offset = self.width
-        width = self.width + right.width
-        lines = [
-            Pen(width).write_spans(a).move_to(offset).write_spans(b).line()
-            for a, b in zip(self.lines, right.lines, strict=True)
-        ]
-        moved_targets = [
-            (y, range(columns.start + offset, columns.stop + offset), action) for y, columns, action in right.targets
-        ]
-        return Block(width, lines, self.targets + moved_targets)
-
-    def action_at(self, x: int, y: int) -> str:
-        """Return the action for a click at this cell, or "" if it has none."""
-        return next((action for row, columns, action in self.targets if row == y and x in columns), "")

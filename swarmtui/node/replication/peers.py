@@ -13,7 +13,6 @@ from collections.abc import Awaitable, Callable, Mapping
 import attrs
 import trio
 
-from swarmtui.node.reporting.message_reports import MessageReporter
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.dispatch import AgentMessage
 from swarmtui.objects.membership import node_of
@@ -93,19 +92,14 @@ class Peers:
         self._addresses_to_dial: dict[str, str] = {}
         self._addresses_changed = Wakeup()
         self.outgoing = UnflushedConnections()
-        self.reporter = MessageReporter()
 
     # ---- sending ----
 
-    def send_raft(self, message: AnyMessage) -> None:
-        """Queue a Raft message until `outgoing` is flushed. Drop it if that fails, since Raft retries."""
-        if self.reporter.is_watched:
-            self.reporter.send(message, self._post_raft)
-        else:
-            self._post_raft(message)
+    def send_raft(self, message: AnyMessage) -> float | None:
+        """Queue a Raft message until `outgoing` is flushed. Drop it if that fails, since Raft retries.
 
-    def _post_raft(self, message: AnyMessage) -> float | None:
-        """Return the real seconds for which the message is delayed, or None if it is dropped."""
+        Return the real seconds for which the message is delayed, or None if it is dropped.
+        """
         peer = self._peers.get(node_of(message.target))
         if peer is None or peer.connection is None or not self.is_manager(peer.node_id):
             return None

@@ -20,6 +20,7 @@ from swarmtui.console.view import View
 from swarmtui.objects.states import Availability
 
 ARROWS = "↑ ↓"
+STEP_ARROWS = "← →"
 SELECT: KeyHint = (ARROWS, "select")
 BACK: KeyHint = ("esc", "back")
 GO_TO_NODES: KeyHint = ("0", "nodes")
@@ -62,6 +63,7 @@ EXPLAIN = KEY_BY_ID["view.why"]
 REPLAY = KEY_BY_ID["time.election"]
 REPLAY_CHANGE = KEY_BY_ID["time.change"]
 FULL_SCREEN = KEY_BY_ID["view.full"]
+HOLD = KEY_BY_ID["view.hold"]
 DRAIN = KEY_BY_ID["node.drain"]
 DEPLOY = KEY_BY_ID["service.deploy"]
 
@@ -79,6 +81,8 @@ class KeyBar(LineWidget):
         self.show(view)
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
+        if self.facts.shows_messages:
+            return [self._raft_screen_row(view, width)]
         right_keys = (EXPLAIN, *ALWAYS) if self.facts.shows_raft else ALWAYS
         right_hints = _offered(self._usual_hints(right_keys, view))
         search_hints = self._usual_hints(SEARCH_KEYS, view) if self._selection.is_searching else []
@@ -88,6 +92,26 @@ class KeyBar(LineWidget):
             if (key_text, label) not in right_hints:
                 left_hints.setdefault(key_text, (key_text, label))
         return [key_row(list(left_hints.values()), right_hints, width, next(iter(remedy_hints), None))]
+
+    def _raft_screen_row(self, view: View, width: int) -> Line:
+        replay = view.step_replay
+        remedy_hints = [] if view.is_at_step else _offered(self._remedy_hints(view))
+        hints = [*remedy_hints[:1], (STEP_ARROWS, "step"), self._hint(HOLD, _hold_label(view), view)]
+        if replay is not None:
+            hints += [self._hint(KEY_BY_ID[replay.key_id], "tasks" if replay.story else "", view), ("home", "start")]
+        moves = [(ARROWS, "message"), ("{ }", "election, fault")]
+        changes = [self._hint(WRITE_KEY, WRITE_KEY.bar, view)]
+        if (target := self._selection.target) is not None:
+            keys = TARGET_KEYS["node"]
+            labelled = _offered(self._hint(key, key_label(key, target, view.snapshot), view) for key in keys)
+            changes += _naming_target(labelled, target) if labelled else []
+        changes.insert(2, ("tab", "node"))
+        hints += [*moves, *changes] if view.is_at_step else [*changes, *moves]
+        hints.append(self._hint(FULL_SCREEN, "tasks", view))
+        first_of_each_key = {key_text: (key_text, label) for key_text, label in reversed(_offered(hints))}
+        unique = [hint for hint in _offered(hints) if first_of_each_key[hint[0]] == hint]
+        right_hints = _offered(self._usual_hints(ALWAYS[1:], view))
+        return key_row(unique, right_hints, width, next(iter(remedy_hints), None))
 
     def _remedy_hints(self, view: View) -> Iterator[KeyHint]:
         if view.watch or view.snapshot.connection is ConnectionState.DOWN:
@@ -113,9 +137,7 @@ class KeyBar(LineWidget):
                 hints = self._pane_hints(OUTPUT_PANE_KEYS, view)
             case BarMode.NO_TARGET:
                 hints = self._pane_hints(LIST_PANE_KEYS, view)
-        # The diagram of the messages has just shown what a replay would.
-        suggests_replay = _has_fresh_change(view) and not self.facts.shows_messages
-        fresh_change = [self._own_change_hint(view)] if suggests_replay else []
+        fresh_change = [self._own_change_hint(view)] if _has_fresh_change(view) else []
         custom_hints = [(custom.shown, custom.label) for custom in self._custom_keys if custom.built_in is None]
         return [*fresh_change, *custom_hints, *hints]
 
@@ -135,17 +157,14 @@ class KeyBar(LineWidget):
             common_hints = _naming_target(common_hints, target)
         raft_hints = self._raft_hints(view) if target.kind == "node" else []
         hints = [*own_hints, *_offered(self._replay_hints(view))]
-        position = 1 if self.facts.shows_messages else HINTS_BEFORE_RAFT_KEYS
-        return [*hints[:position], *raft_hints, *hints[position:], *common_hints]
+        return [*hints[:HINTS_BEFORE_RAFT_KEYS], *raft_hints, *hints[HINTS_BEFORE_RAFT_KEYS:], *common_hints]
 
     def _raft_hints(self, view: View) -> list[KeyHint]:
         """Return the keys that write a colour and that show the messages, where the Raft layout is shown."""
         if not self.facts.shows_raft_layout:
             return []
         label = ""
-        if self.facts.shows_messages:
-            label = "tasks"
-        elif self.facts.can_show_messages and not self.facts.is_full and self.facts.current_pane == NODES:
+        if self.facts.can_show_messages and not self.facts.is_full and self.facts.current_pane == NODES:
             label = "messages" if self.size.width >= MESSAGES_LABEL_WIDTH else "flow"
         return [self._hint(WRITE_KEY, WRITE_KEY.bar, view), self._hint(FULL_SCREEN, label, view)]
 
@@ -185,7 +204,7 @@ class KeyBar(LineWidget):
             await self.app.run_action(f"command({command!r})")
             return
         names = {key.shown: key.key for key in KEYS if key.bar}
-        names |= {ARROWS: "down", "esc": "escape"}
+        names |= {STEP_ARROWS: "left", "{ }": "left_curly_bracket", ARROWS: "down", "esc": "escape"}
         names |= {custom.shown: custom.key for custom in self._custom_keys}
         self.app.simulate_key(names.get(key_text, key_text))
 
@@ -197,6 +216,12 @@ class KeyBar(LineWidget):
         if clicked_key(spans_up_to_click) != prompt or is_at_right_edge:
             return ""
         return next((label for key_text, label in self._remedy_hints(self.view) if key_text == prompt), "")
+
+
+def _hold_label(view: View) -> str:
+    if not view.is_at_step:
+        return "pause"
+    return "live" if view.time is None or view.time.speed is None else "play"
 
 
 def _has_fresh_change(view: View) -> bool:

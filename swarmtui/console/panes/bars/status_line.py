@@ -6,11 +6,11 @@ from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten, term_ink
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, ConnectionState, CurrentLeader
 from swarmtui.console.model.services import ServiceState
-from swarmtui.console.panes.bars.badge import health_badge, quorum_badge, updating_service
+from swarmtui.console.panes.bars.badge import health_badge, updating_service
 from swarmtui.console.panes.bars.time_bar import history_label
 from swarmtui.console.panes.base.line_widget import LineWidget
 from swarmtui.console.panes.services.port_notes import NOTE_INK, header_text
-from swarmtui.console.panes.teaching.story_header import told_state
+from swarmtui.console.raft_screen.picture import RaftPicture
 from swarmtui.console.view import View
 from swarmtui.health.managers.quorum import QuorumHealth
 from swarmtui.health.problems import ProblemKind
@@ -39,12 +39,12 @@ class StatusLine(LineWidget):
         snapshot = view.snapshot
         pen = _draw_cluster_name(view, width)
         corner = _corner_spans(view, shows_live=self.facts.shows_raft)
-        if view.story is not None and (told := told_state(view.story, snapshot)) is not None:
-            clauses = [_leader_clause(told.leader)] if told.leader else []
-            if told.health is not None and self.shows_health:
-                pen.write(*quorum_badge(told.health))
-                clauses = [WRITES_STOPPED]
-            return [header_row(pen.line(), clauses, corner, width)]
+        if view.story is not None:
+            # The snapshot may be of another time than the story, or may not show its fault yet.
+            if view.story.scene.conditions or view.story.scene.tasks or not view.story.has_history:
+                return [header_row(pen.line(), [], corner, width)]
+        elif self.facts.shows_messages and view.is_at_step and view.steps.states_at(view.step_position):
+            return [_step_header(pen, view, width)]
         if not self.shows_health and snapshot.connection is ConnectionState.LIVE:
             clauses = [_current_leader_clause(snapshot)] if snapshot.leadership.name else []
             return [header_row(pen.line(), clauses, corner, width)]
@@ -68,6 +68,17 @@ def _with_note(clauses: list[Clause], routine: list[Clause], snapshot: ClusterSn
     room -= len("  ") + sum(line_width(clause[0]) + len(" · ") for clause in urgent)
     text = header_text(snapshot.notes, room)
     return [*urgent, _clause(text, ink=NOTE_INK), *routine] if text else clauses
+
+
+def _step_header(pen: Pen, view: View, width: int) -> Line:
+    """Say who leads at the step that is shown. The snapshot can be some milliseconds before or after that."""
+    position = view.step_position
+    picture = RaftPicture(view.steps, position, position)
+    leaders = (CurrentLeader(leader.name, picture.states[leader.name].term) for leader in picture.leaders)
+    clauses = [_leader_clause(leader) for leader in leaders] or [_clause("no leader", ink="warn")]
+    time = view.format_time(view.steps.steps[position].time, milliseconds=True)
+    corner = [(f" ‖ PAUSED  step {position + 1:,} of {len(view.steps):,} ", "held-fill")]
+    return header_row(pen.line(), [*clauses, _clause(time, ink="quiet")], corner, width)
 
 
 def _with_updates(clauses: list[Clause], snapshot: ClusterSnapshot, room: int) -> list[Clause]:

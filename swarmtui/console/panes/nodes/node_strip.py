@@ -1,4 +1,4 @@
-"""Shows the nodes as cards, as a table or on one line, and lets the user select a node or a task.
+"""Shows the nodes as cards, as a table, on one line or on the Raft screen, and lets the user select a node or a task.
 
 A new view first updates the selection and the scrolling. Drawing then returns a `DrawnStrip`, which is all that keys
 and clicks know of the screen.
@@ -6,6 +6,7 @@ and clicks know of the screen.
 
 from collections.abc import Sequence
 
+import attrs
 from textual import events
 from textual.geometry import Region
 from textual.message import Message
@@ -16,26 +17,21 @@ from swarmtui.console.drawing.node_card import CARD_ROWS
 from swarmtui.console.drawing.task_boxes import boxes_on_line, line_of
 from swarmtui.console.drawing.value_chip import TALL_CHIP_ROWS
 from swarmtui.console.keys.commands import KeyTarget
-from swarmtui.console.layouts import TALL
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.panes.base.framed_pane import FramedPane
 from swarmtui.console.panes.nodes.broken_nodes import broken_counts, broken_first, changed_nodes
 from swarmtui.console.panes.nodes.card_layout import (
     TALL_CHIP_EXTRA_ROWS,
     TASK_ROWS_MIN,
-    StripRows,
     chips_on_cards,
     divide_rows,
     has_tall_chips,
-    managers_with_cards,
     nodes_with_cards,
     rows_for_all_tasks,
     rows_for_tall_chips,
     wanted_rows,
 )
 from swarmtui.console.panes.nodes.drawn_strip import INLINE_TASKS_WIDTH_MIN, NOT_DRAWN, DrawnStrip, TaskArea
-from swarmtui.console.panes.nodes.message_counts import with_received_votes
-from swarmtui.console.panes.nodes.message_diagram import lifelines_below, message_diagram
 from swarmtui.console.panes.nodes.node_chips import INLINE_CHIP_WIDTH_MAX, key_rows, node_chips, short_key
 from swarmtui.console.panes.nodes.node_selection import (
     NO_NODE,
@@ -51,6 +47,8 @@ from swarmtui.console.panes.nodes.node_tasks import NodeTasksCache
 from swarmtui.console.panes.nodes.strip_cards import draw_cards
 from swarmtui.console.panes.nodes.strip_line import draw_line, line_hides_trouble
 from swarmtui.console.panes.nodes.task_notes import WaitingRows, waiting_tasks
+from swarmtui.console.raft_screen.layout import draw_raft_screen
+from swarmtui.console.raft_screen.of_view import FindPassage, picture_of
 from swarmtui.console.view import View
 
 TABLE_EDGES = 3  # the frame and the header
@@ -80,6 +78,8 @@ class NodeStrip(FramedPane, can_focus=True):
         self._names: Sequence[str] = ()  # the nodes, in the order in which the arrow keys visit them
         self._node_tasks = NodeTasksCache()
         self._waiting_rows = WaitingRows()
+        self._find_topic: FindPassage | None = None
+        self.has_messages_in_flight = False
 
     # ---------------------------------------------------------------------------------------------------------- drawing
 
@@ -95,8 +95,8 @@ class NodeStrip(FramedPane, can_focus=True):
         most_lack_a_card = 2 * sum(map(len, sides)) < len(snapshot.nodes)
         if height == 1:
             self._drawn = self._draw_line(snapshot, width)
-        elif self.facts.shows_messages and (manager_sides := managers_with_cards(snapshot, width)):
-            self._drawn = self._draw_messages(view, manager_sides, width, height)
+        elif self.facts.shows_messages:
+            self._drawn = self._draw_raft_screen(view, width, height)
         elif not sides or (self.placement.is_full and most_lack_a_card):
             self._drawn = self._draw_table(snapshot, width, height)
         else:
@@ -131,21 +131,26 @@ class NodeStrip(FramedPane, can_focus=True):
         waiting = self._waiting_rows.rows(snapshot, cursor.highlighted_task, width, rows.above)
         return draw_cards(snapshot, sides, tasks, waiting, cursor, width, rows, band)
 
-    def _draw_messages(self, view: View, sides: Sides, width: int, height: int) -> DrawnStrip:
-        """Draw low cards for the managers, and their messages below them."""
-        snapshot = view.snapshot
-        sides = [[with_received_votes(node, view.messages.counts) for node in side] for side in sides]
-        names = [node.name for side in sides for node in side]
-        band = chips_on_cards(snapshot, len(names), width)
-        cursor = self._shown_cursor()
-        tasks = self._node_tasks.get(snapshot, cursor.highlighted_task)
-        rows = StripRows(above=0, tasks=TASK_ROWS_MIN if height >= TALL and snapshot.services else 0)
-        drawn = draw_cards(snapshot, sides, tasks, (), cursor, width, rows, band)
-        cards = {name: drawn.regions[name] for name in names}
-        lines = drawn.lines[: cards[names[0]].bottom]
-        lines += message_diagram(view, lifelines_below(sides, cards, width), height - len(lines), self.facts.key_hint)
-        task_areas = {name: area for name, area in drawn.task_areas.items() if name in cards}
-        return DrawnStrip(lines, names, cards, task_areas, has_timers=drawn.has_timers)
+    def _draw_raft_screen(self, view: View, width: int, height: int) -> DrawnStrip:
+        picture = picture_of(view, self.chosen, self._find_topic)
+        if picture.names and (self.chosen_task or self.chosen not in picture.names):  # K acts only on what is shown
+            self._selection.choose(Item(picture.names[0]))
+            picture = attrs.evolve(picture, selected_node=self.chosen)
+        self.has_messages_in_flight = bool(picture.flights)
+        block = draw_raft_screen(picture, width, height, self._echo(view))
+        regions: dict[str, Region] = {}
+        for y, columns, name in block.targets:
+            if isinstance(name, str) and (name not in regions or regions[name].bottom == y):
+                row = Region(columns.start, y, len(columns), 1)
+                regions[name] = regions.get(name, row).union(row)
+        return DrawnStrip(block.lines, picture.names, regions, {}, has_timers=bool(picture.timers))
+
+    def _echo(self, view: View) -> list[Span]:
+        return [(f" $ {view.echo} ", view.echo_ink)] if view.echo else []
+
+    def show_only_topic(self, find_topic: FindPassage | None) -> None:
+        """Limit the live messages to those that a lesson's page is about, or show all again."""
+        self._find_topic = find_topic
 
     def _draw_table(self, snapshot: ClusterSnapshot, width: int, height: int) -> DrawnStrip:
         cursor = self._shown_cursor()
@@ -235,6 +240,11 @@ class NodeStrip(FramedPane, can_focus=True):
     def action_move_sideways(self, steps: int) -> None:
         self._step(steps, through_tasks=self._drawn.is_table)
 
+    def select_next(self, steps: int) -> None:
+        """Select the next or the previous node. The first follows the last."""
+        if self.chosen in self._names:
+            self.choose(self._names[(self._names.index(self.chosen) + steps) % len(self._names)])
+
     def action_home(self) -> None:
         self._step(-len(self._names), through_tasks=False)
 
@@ -269,11 +279,6 @@ class NodeStrip(FramedPane, can_focus=True):
             self.choose(task.node, task.id)
         else:
             self.choose(self._drawn.node_at(event.x, event.y))
-
-
-def can_show_messages(snapshot: ClusterSnapshot, width: int) -> bool:
-    has_messages = snapshot.capabilities.shows_raft and len(snapshot.managers) > 1
-    return has_messages and bool(managers_with_cards(snapshot, width))
 
 
 def strip_heights(snapshot: ClusterSnapshot, width: int, screen_height: int) -> tuple[range, int]:

@@ -1,20 +1,13 @@
-"""Draws the top of a story: the nodes' cards, and below each what its log has at the entry's index."""
-
-from collections.abc import Sequence
-from functools import partial
+"""Draws the top of a story: the nodes' cards, with their tasks."""
 
 import attrs
 
-from swarmtui.console.drawing.frame import DASHED, FRAME_CELLS, HEAVY, ROUND, framed
-from swarmtui.console.drawing.ink import Line, Pen, fit_to_width, last_digits, one_line, service_ink, term_ink
-from swarmtui.console.drawing.log_boxes import EntryState
+from swarmtui.console.drawing.frame import FRAME_CELLS
+from swarmtui.console.drawing.ink import one_line, service_ink
 from swarmtui.console.drawing.node_card import Card, CardStyle, text_width
-from swarmtui.console.drawing.sequence_diagram import Lifelines
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, line_of
-from swarmtui.console.drawing.value_chip import Chip, make_chips
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
-from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.panes.nodes.node_cards import availability_spans, build_card, card_style, role_text
+from swarmtui.console.panes.nodes.node_cards import availability_spans, build_card
 from swarmtui.console.panes.nodes.node_tasks import (
     ENDED,
     FAILED,
@@ -25,35 +18,17 @@ from swarmtui.console.panes.nodes.node_tasks import (
     STOPPING,
     NodeTasks,
 )
-from swarmtui.console.stories.entry_values import colours_in_frame, values_in_frame
 from swarmtui.console.stories.story import (
-    Copy,
-    EntryCopies,
     FollowedTask,
-    Role,
     Scene,
     ShownTask,
     StoryFrame,
     TaskStage,
 )
 from swarmtui.health.update_progress import Generation
-from swarmtui.objects.entry_contents import KeyChange
 from swarmtui.objects.states import TaskState
 
-FRAMED_ENTRY_ROWS = 3
 UPDATE_TASK_ROWS = 2  # the old and the new task may be on one node
-TITLE_STROKES = 3  # before, between and after the two titles of a frame
-BRACKETS = {EntryState.COMMITTED: "[{}]", EntryState.UNCOMMITTED: "({})", EntryState.CONFLICTING: "!{}!"}
-STATE_WORDS = {
-    EntryState.COMMITTED: "committed",
-    EntryState.UNCOMMITTED: "in its log",
-    EntryState.CONFLICTING: "conflicts",
-}
-ABSENT_TEXTS = {  # the longest form that fits is used
-    EntryState.MISSING: ("· no entry", "no entry"),
-    EntryState.UNKNOWN: ("? unknown",),
-    EntryState.UNANSWERED: ("… no reply yet", "no reply yet", "awaited"),
-}
 TASK_LOOKS = {
     TaskStage.ASSIGNED: STARTING,
     TaskStage.RUNNING: RUNNING,
@@ -61,54 +36,11 @@ TASK_LOOKS = {
     TaskStage.ENDED: ENDED,
     TaskStage.FAILED: FAILED,
 }
-ELECTION_ROLES = (
-    NodeCondition.LEADER,
-    NodeCondition.DOUBTED,
-    NodeCondition.FOLLOWER,
-    NodeCondition.PRE_CANDIDATE,
-    NodeCondition.CANDIDATE,
-)
 
 
 def node_in_frame(node: NodeRow, frame: StoryFrame) -> NodeRow:
-    """Return the node as the steps so far have told of it. The history shows that a moment earlier or later."""
-    shown = _node_in_scene(_before_term(node, frame.next_term), frame.scene)
-    role = frame.roles.get(node.name)
-    if role is None or node.name in frame.scene.conditions:
-        return shown
-    if not role.condition.is_responding:
-        return shown if shown.condition.is_dead else attrs.evolve(shown, condition=role.condition, timer=None)
-    return _with_role(shown, role)
-
-
-def _before_term(node: NodeRow, term: int) -> NodeRow:
-    """Take the node back to its previous term, if the history already has it in one that is yet to start."""
-    if not term or node.term < term:
-        return node
-    previous = max((change.term for change in node.role_history if change.term < term), default=0)
-    condition = NodeCondition.FOLLOWER if node.condition in ELECTION_ROLES else node.condition
-    return attrs.evolve(node, condition=condition, term=previous, votes=frozenset())
-
-
-def _with_role(node: NodeRow, role: Role) -> NodeRow:
-    is_unheard = node.condition in (NodeCondition.ASKING, NodeCondition.SILENT) and (node.since or 0.0) < role.since
-    if role.condition not in ELECTION_ROLES or not (node.condition in ELECTION_ROLES or is_unheard):
-        return node
-    is_same_term = node.term == role.term
-    is_doubted = node.condition is NodeCondition.DOUBTED and role.condition is NodeCondition.LEADER
-    if is_same_term and (node.condition is role.condition or (is_doubted and not role.has_majority)):
-        return node
-    timer = None if role.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED) else node.timer
-    return attrs.evolve(node, condition=role.condition, term=role.term, timer=timer, votes=frozenset())
-
-
-def _node_in_scene(node: NodeRow, scene: Scene) -> NodeRow:
-    if node.name in scene.conditions:
-        return attrs.evolve(node, condition=scene.conditions[node.name])
-    takes_part = node.name in scene.notes and node.is_manager and node.condition is NodeCondition.ASKING
-    if takes_part or (node.name in scene.returned and not node.condition.is_responding):
-        return attrs.evolve(node, condition=NodeCondition.FOLLOWER, cut_off=False, term=0)  # its term is not known yet
-    return attrs.evolve(node, cut_off=False) if node.name in scene.returned else node
+    """Return the node as the step has told of it. The history shows a fault a moment later."""
+    return attrs.evolve(node, condition=frame.scene.conditions.get(node.name, node.condition))
 
 
 def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, width: int, task_rows: int) -> Card:
@@ -122,36 +54,14 @@ def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, widt
     body = tuple(map(line_of, tasks.rows))
     note = frame.scene.notes.get(node.name)
     if not frame.has_history:
-        return attrs.evolve(_card_without_history(node, frame), note=note, body=body, more_tasks=tasks.more)
+        role = "manager" if node.is_manager else "worker"
+        return Card(one_line(node.name), CardStyle.FOLLOWER, role, note=note, body=body, more_tasks=tasks.more)
     card = build_card(node, snapshot, body, more_tasks=tasks.more)
     if note is None and card.standing is CardStyle.LEADER:
-        note = "", ""  # the votes belong to the step of the win
+        note = "", ""  # its votes are no part of the story
     if note is None and node.condition.is_responding:
         note = next(iter(availability_spans(node)), None)
-    shows_timer = not frame.story.leader and note is None
-    return attrs.evolve(card, note=note or card.note, timer=card.timer if shows_timer else None, follows="")
-
-
-def _card_without_history(node: NodeRow, frame: StoryFrame) -> Card:
-    """Return a card with only the role that the story knows of."""
-    name = one_line(node.name)
-    role = frame.roles.get(node.name)
-    if role is None and node.name == frame.story.leader and not frame.roles:
-        role = Role(NodeCondition.LEADER)
-    if role is not None:
-        return Card(name, card_style(role.condition), role_text(role.condition), role.term)
-    is_manager = node.name in frame.story.members if frame.story.members else node.is_manager
-    return Card(name, CardStyle.FOLLOWER, "manager" if is_manager else "worker")
-
-
-def story_chips(nodes: Sequence[NodeRow], frame: StoryFrame, card_width: int) -> dict[str, Chip]:
-    key = frame.story.key
-    if key is None:
-        return {}
-    values = values_in_frame(key, frame, nodes)
-    colours = colours_in_frame(key, list(values.values()))
-    silent = [node.name for node in nodes if frame.has_history and not node.condition.is_responding]
-    return make_chips(values, colours, card_width - FRAME_CELLS, silent)
+    return attrs.evolve(card, note=note or card.note, timer=None, follows="")
 
 
 def task_boxes(
@@ -225,81 +135,3 @@ def _with_generation(box: TaskBox, generation: Generation) -> TaskBox:
         return box
     glyph = OLD_GLYPH if generation is Generation.OLD and box.glyph == RUNNING.glyph else box.glyph
     return box._replace(name=f"{generation} {box.name}", glyph=glyph)
-
-
-def entry_rows(entry: EntryCopies | None, lifelines: Lifelines, card_width: int, height: int, key: str) -> list[Line]:
-    """Draw each manager's entry on its lifeline: in one row, or as a box in FRAMED_ENTRY_ROWS.
-
-    A narrow box leaves out the `key`, which is named beside the chips.
-    """
-    pens = [Pen(lifelines.width) for _ in range(height)]
-    cells = lifelines.cells()
-    for name, x in lifelines.columns.items():
-        if entry is None or name not in entry.states:
-            for pen in pens:
-                pen.move_to(x).write(*cells[x])
-            continue
-        draw = partial(_framed_entry, key=key) if height == FRAMED_ENTRY_ROWS else _brief_entry
-        for pen, line in zip(pens, draw(entry.index, entry.copy_on(name), card_width), strict=False):
-            pen.move_to(x - card_width // 2).write_spans(line)
-    return [pen.line() for pen in pens]
-
-
-def _entry_ink(copy: Copy) -> str:
-    if copy.state is EntryState.CONFLICTING:
-        return "bad"
-    return term_ink(copy.term, fill=copy.state is EntryState.COMMITTED)
-
-
-def _entry_name(index: int, room: int) -> str:
-    name = f"entry {index}"
-    return name if len(name) <= room else last_digits(index, room)
-
-
-def _first_that_fits(texts: Sequence[str], room: int) -> str:
-    return next((text for text in texts if len(text) <= room), texts[-1])
-
-
-def _entry_text(copy: Copy, room: int, key: str) -> str:
-    forms = [copy.text]
-    if copy.contents.begins_term:
-        forms = [f"start of term {copy.term}", "term start"]
-    elif change := copy.contents.only_change:
-        forms += _shorter_forms(change, key)
-    return fit_to_width(_first_that_fits(list(map(one_line, forms)), room).center(room), room)
-
-
-def _shorter_forms(change: KeyChange, named_key: str) -> list[str]:
-    """Return ever shorter texts of a write. The last one leaves out its key, if that is named beside the chips."""
-    condition = {None: "", 0: " if new"}.get(change.expected, f" if v{change.expected}")
-    if change.value is None:
-        return [change.without_condition + condition]
-    forms = [change.proposed.removeprefix("put "), f"{change.key} = {change.value}{condition}"]
-    if change.key == named_key:
-        forms.append(f"put {change.value}{condition}")
-    return forms
-
-
-def _brief_entry(index: int, copy: Copy, width: int) -> list[Line]:
-    if copy.state in ABSENT_TEXTS:
-        return [((_first_that_fits(ABSENT_TEXTS[copy.state], width - 1).center(width), "quiet"),)]
-    text = BRACKETS[copy.state].format(_entry_name(index, width - len("[]")))
-    return [Pen(width).skip((width - len(text) + 1) // 2).write(text, _entry_ink(copy)).line()]
-
-
-def _framed_entry(index: int, copy: Copy, width: int, key: str) -> list[Line]:
-    room = width - FRAME_CELLS
-    if copy.state in ABSENT_TEXTS:
-        row = ((_first_that_fits(ABSENT_TEXTS[copy.state], room).center(room), "quiet"),)
-        return framed([row], width, FRAMED_ENTRY_ROWS, strokes=DASHED, ink="faint")
-    row = ((_entry_text(copy, room, key), _entry_ink(copy)),)
-    ink = "bad" if copy.state is EntryState.CONFLICTING else term_ink(copy.term)
-    name = f" {_entry_name(index, room - len('─  '))} "
-    term = _first_that_fits((f" term {copy.term} ", f" t{copy.term} ", ""), room - len(name) - TITLE_STROKES)
-    detail = [(term, term_ink(copy.term))] if term else []
-    word = f" {STATE_WORDS[copy.state]} "
-    if key and len(word) > room:  # the key's name has made the cards narrower
-        word = word.strip()
-    footer = [(word, ink)] if len(word) <= room else []
-    strokes = HEAVY if copy.state is EntryState.COMMITTED else ROUND
-    return framed([row], width, FRAMED_ENTRY_ROWS, [(name, ink)], detail, footer=footer, strokes=strokes, ink=ink)

@@ -8,26 +8,19 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import zip_longest
 
-import attrs
-
-from swarmtui.console.drawing.cluster import NO_CHIPS, ChipBand, card_middles, cluster_rows, place_cards
+from swarmtui.console.drawing.cluster import card_middles, cluster_rows, place_cards
 from swarmtui.console.drawing.frame import FRAME_CELLS, PADDED_FRAME_CELLS, framed, padded
 from swarmtui.console.drawing.ink import DIMMED_INK, Line, Pen, Span, one_line
 from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN
-from swarmtui.console.drawing.sequence_diagram import Lifelines, lane_rows, legend, narrow_lifelines, narrow_row
-from swarmtui.console.drawing.value_chip import TALL_CHIP_ROWS
+from swarmtui.console.drawing.sequence_diagram import Lifelines, lane_rows, narrow_lifelines, narrow_row
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.exchange import Exchange
 from swarmtui.console.panes.base.line_widget import LineWidget
 from swarmtui.console.panes.nodes.card_layout import CARDS_MAX
-from swarmtui.console.panes.nodes.node_chips import chip_band, key_rows
 from swarmtui.console.panes.teaching.story_cards import (
-    FRAMED_ENTRY_ROWS,
     UPDATE_TASK_ROWS,
-    entry_rows,
     node_in_frame,
     story_card,
-    story_chips,
 )
 from swarmtui.console.stories.story import Step, Story, StoryFrame
 from swarmtui.console.view import View
@@ -36,11 +29,9 @@ from swarmtui.util.natural_order import natural_sort_key
 TASK_CARD_WIDTH_MIN = 12  # for a name such as `◎old web.1`
 LANE_ROWS_MIN = 4
 CAPTION_ROWS_MAX = 3  # without its frame
-ROOMY_HEIGHT = 26  # above the caption; from here on, the cards have all tasks and the entry has a frame
+ROOMY_HEIGHT = 26  # above the caption; from here on, the cards have all tasks
 ROOMY_TASK_ROWS = 4
 ALL_TASKS_ROWS = 3  # below that height, if the story shows all tasks
-FRAMED_ENTRY_HEIGHT = 13  # from here on, the entry has a frame if the cards have no tasks
-TALL_CHIPS_HEIGHT = 22  # from here on, chips are tall
 TRANSCRIPT_WIDTH = 50  # of the column with the earlier steps' sentences
 ROOMY_LANE_WIDTH = 15  # what each lane keeps beside that column
 NUMBER_WIDTH = len(" 12  ")
@@ -49,7 +40,6 @@ LIFELINE_INKS = ("frame", "faint")
 HOW_TO_READ = (
     "Time runs down each node's line.",
     "──▶ a message that arrived",
-    "╌╌▷ sent, but not known to have arrived",
 )
 
 DrawExchange = Callable[[Exchange, float], list[Line]]
@@ -64,25 +54,23 @@ class StoryPane(LineWidget):
 
 def story_rows(frame: StoryFrame, snapshot: ClusterSnapshot, width: int, height: int) -> list[Line]:
     height -= _caption_height(frame.story, width)
-    _, entry_height = _task_and_entry_rows(frame.story, height)
-    caption = _caption(frame, width, explains_brackets=entry_height < FRAMED_ENTRY_ROWS)
+    caption = _caption(frame, width)
     nodes = _nodes(frame, snapshot, width)
     sides = _sides(nodes, frame, snapshot)
     card_width, _ = place_cards([len(side) for side in sides], width)
-    has_cards = 0 < len(frame.story.members or snapshot.managers) <= CARDS_MAX and card_width >= CARD_WIDTH_MIN
-    card_rows = CARD_ROWS + _chip_band(frame.story, len(nodes), width, height).height
-    if has_cards and height >= card_rows + sum(_task_and_entry_rows(frame.story, height)) + LANE_ROWS_MIN:
+    has_cards = 0 < len(snapshot.managers) <= CARDS_MAX and card_width >= CARD_WIDTH_MIN
+    if has_cards and height >= CARD_ROWS + _task_rows(frame.story, height) + LANE_ROWS_MIN:
         return [*_cards_and_lanes(frame, snapshot, sides, width, height), *caption]
     return [*_narrow_diagram(frame, [node.name for node in nodes], width, height), *caption]
 
 
 def _nodes(frame: StoryFrame, snapshot: ClusterSnapshot, width: int) -> list[NodeRow]:
-    """Return the managers of the story's time and the workers that take part. A change of role moves no card.
+    """Return the managers and the workers that take part.
 
     As far as there is room, the nodes of an update's old tasks follow, and then those of the other tasks.
     """
     story = frame.story
-    managers = story.members or {node.name for node in snapshot.managers}
+    managers = {node.name for node in snapshot.managers}
     shown = story.participants | managers
     old_nodes = sorted(story.task.old_nodes, key=natural_sort_key) if story.task else []
     for further in (*({name} for name in old_nodes), story.bystanders):
@@ -94,33 +82,21 @@ def _nodes(frame: StoryFrame, snapshot: ClusterSnapshot, width: int) -> list[Nod
 
 
 def _sides(nodes: Sequence[NodeRow], frame: StoryFrame, snapshot: ClusterSnapshot) -> list[Sequence[NodeRow]]:
-    """Return the nodes on each side of a partition. The history may still show one that a step says has ended."""
-    is_healed = sum(not side.isdisjoint(frame.scene.returned) for side in snapshot.sides) > 1
-    if is_healed or not frame.has_history:
+    """Return the nodes on each side of a partition."""
+    if not frame.has_history:
         return [nodes]
     sides = ([node for node in nodes if node.name in side] for side in snapshot.sides)
     return [side for side in sides if side]
 
 
-def _task_and_entry_rows(story: Story, height: int) -> tuple[int, int]:
-    is_roomy = height >= ROOMY_HEIGHT
-    task_rows = 0
-    if (story.task or story.shows_all_tasks) and is_roomy:
-        task_rows = ROOMY_TASK_ROWS
-    elif story.shows_all_tasks:
-        spare_rows = height - CARD_ROWS - 1 - LANE_ROWS_MIN  # one row is the entry's
-        task_rows = max(1, min(ALL_TASKS_ROWS, spare_rows))
-    elif story.task:
-        task_rows = UPDATE_TASK_ROWS if story.task.is_update else 1
-    has_room_for_frame = is_roomy or (not story.task and height >= FRAMED_ENTRY_HEIGHT)
-    begins_with_entry = bool(story.leader) or story.steps[0].scene.entry is not None
-    return task_rows, FRAMED_ENTRY_ROWS if has_room_for_frame and begins_with_entry else 1
-
-
-def _chip_band(story: Story, card_count: int, width: int, height: int) -> ChipBand:
-    if story.key is None:
-        return NO_CHIPS
-    return chip_band(story.key.values.key, card_count, width, TALL_CHIP_ROWS if height >= TALL_CHIPS_HEIGHT else 1)
+def _task_rows(story: Story, height: int) -> int:
+    if (story.task or story.shows_all_tasks) and height >= ROOMY_HEIGHT:
+        return ROOMY_TASK_ROWS
+    if story.shows_all_tasks:
+        return max(1, min(ALL_TASKS_ROWS, height - CARD_ROWS - LANE_ROWS_MIN))
+    if story.task:
+        return UPDATE_TASK_ROWS if story.task.is_update else 1
+    return 0
 
 
 def _cards_and_lanes(
@@ -130,18 +106,13 @@ def _cards_and_lanes(
     has_transcript = width - TRANSCRIPT_WIDTH >= ROOMY_LANE_WIDTH * len(nodes)
     if has_transcript:
         width -= TRANSCRIPT_WIDTH
-    band = _chip_band(frame.story, len(nodes), width, height)
-    card_width, _ = place_cards([len(side) for side in sides], width, band.margin)
+    card_width, _ = place_cards([len(side) for side in sides], width)
     silent = [node.name for node in nodes if frame.has_history and not node.condition.is_responding]
-    middles = card_middles([[node.name for node in side] for side in sides], width, band.margin)
+    middles = card_middles([[node.name for node in side] for side in sides], width)
     lifelines = Lifelines(middles, width, silent)
-    task_rows, entry_height = _task_and_entry_rows(frame.story, height)
+    task_rows = _task_rows(frame.story, height)
     cards = [[story_card(node, snapshot, frame, card_width, task_rows) for node in side] for side in sides]
-    chips = story_chips(nodes, frame, card_width)
-    cards = [[attrs.evolve(card, chip=chips.get(card.name)) for card in side] for side in cards]
-    top = key_rows(band, width)
-    top += cluster_rows(cards, width, task_rows, chips=band)[: CARD_ROWS + band.height + task_rows]
-    top += entry_rows(frame.scene.entry, lifelines, card_width, entry_height, band.key)
+    top = cluster_rows(cards, width, task_rows)[: CARD_ROWS + task_rows]
     if has_transcript:
         for y, text in enumerate(HOW_TO_READ, 1):
             top[y] = (*padded(top[y], width + NUMBER_WIDTH), (text, "quiet"))
@@ -230,7 +201,7 @@ def _caption_height(story: Story, width: int) -> int:
     return max(len(_caption_text(step, width)) for step in story.steps) + FRAME_CELLS
 
 
-def _caption(frame: StoryFrame, width: int, *, explains_brackets: bool) -> list[Line]:
+def _caption(frame: StoryFrame, width: int) -> list[Line]:
     steps = frame.story.steps
     height = _caption_height(frame.story, width)
     title = [(f" step {frame.position + 1} of {len(steps)} ", "title-focus")]
@@ -238,12 +209,7 @@ def _caption(frame: StoryFrame, width: int, *, explains_brackets: bool) -> list[
     detail = []
     if frame.step.is_timed and frame.step is not first:
         detail = [(f" {frame.step.moment - first.moment:.3f} s after step {steps.index(first) + 1} ", "quiet")]
-    notes = legend(frame.step.exchanges)
-    if explains_brackets and frame.step.scene.entry is not None:
-        notes.append("( ) in its log  [ ] committed")
-    if not frame.has_history:
-        notes.insert(0, "older than the history: the nodes' states are not known")
-    footer = [(f" {note} ", "quiet") for note in notes]
+    footer = [] if frame.has_history else [(" older than the history: the nodes' states are not known ", "quiet")]
     rows = _caption_text(frame.step, width)
     return framed(rows, width, height, title, detail, footer_detail=footer, ink="frame-focus")
 

@@ -1,0 +1,12 @@
+"""Draws Raft steps: each manager's log, the messages, and why a message was accepted or refused.
+
+The live cluster, recordings, lessons and the lab all show this screen. Each makes a `RaftPicture`.
+
+    picture    what is drawn; start here
+    layout     arranges the parts for the size of the window, as `block`s
+    logs       a row for each manager, with its log
+    rows       folds steps into the rows of the sequence diagram, which `messages` draws
+    details    the fields of the selected message, and the step's sentence
+    cards      the managers' cards and their `variables`, in a large window
+    of_view    makes the picture of a cluster, from the console's view
+"""

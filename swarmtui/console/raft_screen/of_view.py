@@ -1,0 +1,165 @@
+"""Makes the picture of a real cluster from the console's view: live, held, in a recording or in a lesson."""
+
+from collections.abc import Callable, Iterator
+
+import attrs
+
+from swarmtui.console.drawing.ink import Span
+from swarmtui.console.drawing.value_chip import Chip, make_chips
+from swarmtui.console.model.key_values import KeyValues
+from swarmtui.console.model.value_colours import Value, assign_colours
+from swarmtui.console.raft_screen.logs import CHIP_WIDTH
+from swarmtui.console.raft_screen.picture import Flight, RaftPicture
+from swarmtui.console.view import View
+from swarmtui.objects.states import Availability
+from swarmtui.steps.history import StepHistory
+from swarmtui.steps.narration import narrate
+from swarmtui.steps.passages import Passage
+from swarmtui.steps.step import Message, NodeState, Step
+from swarmtui.steps.words import entry_at
+
+OVERDUE_S = 1.0  # a message that no receiver has reported this long after its delay is no longer in flight
+VISIBLE_DELAY_S = 0.05
+FLIGHT_STEPS_MAX = 600  # how far back to look for messages in flight
+ENTRIES_READ_MAX = 200  # how far back to look for a key's value
+NO_STEPS = "No manager has reported steps for this time. e explains what happened."
+
+FindPassage = Callable[[StepHistory, int], Passage | None]
+
+
+def picture_of(view: View, selected_node: str, find_topic: FindPassage | None = None) -> RaftPicture:
+    """Return the picture of the view's step. `find_topic` selects the steps that a lesson's page is about."""
+    history = view.steps
+    position = view.step_position
+    is_paused = view.is_at_step
+    picture = RaftPicture(
+        history,
+        position,
+        marks_from=position - 1 if is_paused else position,
+        selected_node=selected_node,
+        current=position if is_paused and position >= 0 else None,
+        folds=True,
+        empty_text=NO_STEPS,
+        default_names=tuple(node.name for node in view.snapshot.managers),
+        notice=_failing_service(view),
+    )
+    if find_topic is not None and not is_paused:
+        picture = _with_topic(picture, find_topic(history, position))
+    described = picture.current if picture.current is not None else position
+    if described >= 0 and picture.states:
+        step = history.steps[described]
+        sentence = narrate(step, history.state_before(step), history.entries)
+        picture = attrs.evolve(picture, message=step.received or next(iter(step.sent), None), sentence=sentence)
+    if not picture.states:
+        return attrs.evolve(picture, position=-1, marks_from=-1, current=None)
+    return _with_values(_with_flights(_with_snapshot(picture, view), view), view)
+
+
+def _with_topic(picture: RaftPicture, topic: Passage | None) -> RaftPicture:
+    if topic is None:
+        return attrs.evolve(picture, rows_from=picture.position + 1, empty_text="No such messages yet.")
+    return attrs.evolve(picture, rows_from=topic.start, includes=topic.includes, current=topic.end)
+
+
+def _failing_service(view: View) -> str:
+    service = next((service for service in view.snapshot.services if service.is_failing), None)
+    if service is None or not view.has_snapshot_of_step:
+        return ""
+    errors = (task.brief_error for task in view.snapshot.tasks_by_service[service.name] if task.past and task.error)
+    error = next(errors, "")
+    return f"{service.name} failed: {error}" if error else f"{service.name}: {service.text}"
+
+
+def _with_snapshot(picture: RaftPicture, view: View) -> RaftPicture:
+    """Add the timers and the drains, which no step has."""
+    if not view.has_snapshot_of_step:
+        return picture
+    managers = view.snapshot.managers
+    timers = {node.name: node.timer[0] / node.timer[1] for node in managers if node.timer is not None}
+    drained: Span = "drained", "paused"
+    notes = {node.name: drained for node in managers if node.availability is Availability.DRAIN}
+    return attrs.evolve(picture, timers=timers, notes=notes)
+
+
+# ---- messages in flight ----
+
+
+def _with_flights(picture: RaftPicture, view: View) -> RaftPicture:
+    history = picture.history
+    shown = history.steps[picture.position]
+    is_exact = view.step_key is not None
+    now = shown.time if is_exact else view.now
+    flights = []
+    overdue = set()
+    for step, message in _sent_messages(picture):
+        arrival = history.arrival_of(message)
+        if arrival is None and now - step.time > message.delay_s + OVERDUE_S:
+            overdue.add(message.key)
+        elif arrival is None or arrival > shown.key:
+            flights.append(Flight(message, 1.0 if is_exact else _progress(message, now - step.time)))
+    if not is_exact:
+        for sent_at, message in history.heartbeats.values():
+            if 0 <= now - sent_at < message.delay_s:
+                flights.append(Flight(message, _progress(message, now - sent_at)))
+    return attrs.evolve(picture, flights=tuple(flights), overdue=frozenset(overdue))
+
+
+def _sent_messages(picture: RaftPicture) -> Iterator[tuple[Step, Message]]:
+    first = max(0, picture.rows_from, picture.position - FLIGHT_STEPS_MAX)
+    for step in picture.history.steps[first : picture.position + 1]:
+        if step.sent and (picture.includes is None or picture.includes(step)):
+            yield from ((step, message) for message in step.sent if not message.is_lost)
+
+
+def _progress(message: Message, elapsed_s: float) -> float:
+    return 1.0 if message.delay_s < VISIBLE_DELAY_S else max(0.0, min(1.0, elapsed_s / message.delay_s))
+
+
+# ---- values ----
+
+
+def _with_values(picture: RaftPicture, view: View) -> RaftPicture:
+    """Add each manager's value of the key that the user has used, as of the entries that it has applied."""
+    known = view.key_values
+    if known is None:
+        return picture
+    values = {}
+    for name in picture.names:
+        state = picture.states.get(name)
+        if state is not None and (value := _value_at(known, state, picture.history)) is not None:
+            values[name] = value
+    written = _written_values(picture, known)
+    colours = assign_colours([*values.values(), *written], known.colours)
+    unsure = [manager.name for manager in picture.managers if not manager.condition.is_responding]
+    chips: dict[str, Chip] = make_chips(values, colours, CHIP_WIDTH, unsure)
+    value_colours = {value.text: colour for value, colour in colours.items()}
+    return attrs.evolve(picture, key=known.key, chips=chips, value_colours=value_colours)
+
+
+def _as_known(text: str, known: KeyValues) -> Value:
+    return next((period.value for period in known.periods if period.value.text == text), Value(text, ""))
+
+
+def _value_at(known: KeyValues, state: NodeState, history: StepHistory) -> Value | None:
+    """Return the value that a manager has reported for this index, or that follows from the entries since."""
+    for index in range(state.applied, max(0, state.applied - ENTRIES_READ_MAX), -1):
+        if (value := known.value_at(index)) is not None:
+            return value
+        entry = entry_at(index, state, history.entries)
+        if entry is None or not (entry.keeps_keys or entry.no_change):
+            return None
+        if entry.key == known.key and not entry.no_change:
+            return _as_known(entry.value, known)
+    return None
+
+
+def _written_values(picture: RaftPicture, known: KeyValues) -> list[Value]:
+    """Return the values that the latest steps carry, the newest first."""
+    first = max(0, picture.position - FLIGHT_STEPS_MAX)
+    texts: dict[str, None] = {}
+    for step in reversed(picture.history.steps[first : picture.position + 1]):
+        if step.state is not None and step.sent:
+            entry = entry_at(step.state.last, step.state, picture.history.entries)
+            if entry is not None and entry.key == known.key:
+                texts[entry.value] = None
+    return [_as_known(text, known) for text in texts]

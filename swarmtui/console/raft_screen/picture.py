@@ -1,0 +1,126 @@
+"""Defines what the Raft screen draws. Every role, term, count and log in it comes from the steps up to `position`."""
+
+from collections.abc import Callable, Mapping
+from functools import cached_property
+from typing import NamedTuple
+
+import attrs
+
+from swarmtui.console.drawing.ink import Span
+from swarmtui.console.drawing.value_chip import Chip
+from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
+from swarmtui.steps.deadlocks import lost_majority, newest_state, split_vote
+from swarmtui.steps.history import StepHistory
+from swarmtui.steps.step import Message, NodeState, Power, Role, Step
+from swarmtui.util.natural_order import natural_sort_key
+
+CONDITION_OF_POWER: Mapping[str, NodeCondition] = {
+    Power.PAUSED: NodeCondition.PAUSED,
+    Power.KILLED: NodeCondition.KILLED,
+    Power.STOPPED: NodeCondition.STOPPED,
+}
+
+
+class Flight(NamedTuple):
+    """A message that has been sent and has not arrived. In slow motion, `progress` is how far it has come."""
+
+    message: Message
+    progress: float = 1.0
+
+
+@attrs.frozen
+class Manager:
+    """One manager at the step shown. `before` is its state where the marks of changes begin. Either may be unknown."""
+
+    name: str
+    condition: NodeCondition
+    state: NodeState | None
+    before: NodeState | None
+    is_in_gap: bool
+    is_cut_off: bool
+
+
+@attrs.frozen(slots=False)
+class RaftPicture:
+    history: StepHistory
+    position: int
+    marks_from: int  # what has changed since this position gets a mark
+    selected_node: str = ""
+    # The messages.
+    rows_from: int = 0
+    includes: Callable[[Step], bool] | None = None  # which steps get rows, if not all do
+    current: int | None = None  # the position whose row is selected
+    folds: bool = False  # whether the routine steps are folded, as the lab's are not
+    flights: tuple[Flight, ...] = ()
+    selected_flight: int = 0  # its serial number; if any is selected, each has a row of its own
+    overdue: frozenset[tuple[str, int]] = frozenset()  # the keys of messages whose arrival was not reported
+    message: Message | None = None  # whose fields are shown
+    sentence: str = ""
+    empty_text: str = ""
+    # What steps do not say.
+    default_names: tuple[str, ...] = ()  # the managers, if no step names them
+    timers: Mapping[str, float] = attrs.field(factory=dict)  # the remaining share of each election timeout
+    notes: Mapping[str, Span] = attrs.field(factory=dict)
+    key: str = ""  # whose values the chips have
+    chips: Mapping[str, Chip] = attrs.field(factory=dict)
+    value_colours: Mapping[str, str] = attrs.field(factory=dict)  # by the text of a value of that key
+    notice: str = ""  # trouble that is not about Raft
+
+    @cached_property
+    def states(self) -> dict[str, NodeState]:
+        return self.history.states_at(self.position)
+
+    @cached_property
+    def names(self) -> list[str]:
+        """The managers, always in the same order."""
+        newest = newest_state(self.states)
+        return sorted(self.default_names if newest is None else newest.members.names, key=natural_sort_key)
+
+    @cached_property
+    def managers(self) -> list[Manager]:
+        earlier = self.history.states_at(self.marks_from)
+        sides = self.history.sides_at(self.position)
+        main_side = max(sides, key=lambda side: len(set(side) & set(self.names)), default=self.names)
+        return [
+            Manager(
+                name,
+                self._condition(name),
+                self.states.get(name),
+                earlier.get(name),
+                is_in_gap=self.history.is_in_gap(name, self.position),
+                is_cut_off=name not in main_side,
+            )
+            for name in self.names
+        ]
+
+    def _condition(self, name: str) -> NodeCondition:
+        power = self.history.power_at(name, self.position)
+        if power in CONDITION_OF_POWER:
+            return CONDITION_OF_POWER[power]
+        state = self.states.get(name)
+        if state is None:
+            return NodeCondition.UNKNOWN
+        is_replaced = any(other.role == Role.LEADER and other.term > state.term for other in self.states.values())
+        if state.role == Role.LEADER and is_replaced:
+            return NodeCondition.DOUBTED
+        return CONDITION_OF_RAFT_ROLE.get(state.role, NodeCondition.UNKNOWN)
+
+    @cached_property
+    def leaders(self) -> list[Manager]:
+        """The running managers that believe that they lead, the newest term first."""
+        leading = (NodeCondition.LEADER, NodeCondition.DOUBTED)
+        leaders = (manager for manager in self.managers if manager.condition in leading)
+        return sorted(leaders, key=lambda manager: -self.states[manager.name].term)
+
+    @cached_property
+    def shown_leader(self) -> Manager | None:
+        """The leader whose nextIndex and matchIndex are shown: the selected node if it leads, else the newest."""
+        selected = (leader for leader in self.leaders if leader.name == self.selected_node)
+        return next(selected, self.leaders[0] if self.leaders else None)
+
+    @cached_property
+    def deadlock(self) -> str:
+        """Why no leader can be elected, or ""."""
+        running = [name for name in self.names if self.history.power_at(name, self.position) == Power.RUNNING]
+        sides = self.history.sides_at(self.position)
+        return lost_majority(self.states, running, sides) or split_vote(self.states, running)

@@ -1,0 +1,11 @@
+"""Explains the symbols of the Raft screen, for the pages of help."""
+
+SIGNS = (
+    ("[2]", "An entry of term 2 that its node knows to be committed"),
+    ("(2)", "An entry of term 2 that its node does not know to be committed"),
+    ("!2!", "An entry that will be overwritten, because another one is committed at its index"),
+    ("*", "What follows it has just changed"),
+    ("match", "How much of its log the leader knows this node to have"),
+    ("3/t2", "The entry at index 3, from term 2"),
+    ("╌╌▷", "A message in flight; ──▶ has arrived, and ┄┄✗ was lost"),
+)

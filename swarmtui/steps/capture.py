@@ -1,0 +1,127 @@
+"""Copies the state of a Raft core, its messages and its reasons into the data of a step."""
+
+from collections.abc import Iterable
+
+from swarmtui.raft import messages as raft
+from swarmtui.raft.candidate import Candidate
+from swarmtui.raft.configuration import Configuration
+from swarmtui.raft.core import RaftCore
+from swarmtui.raft.effects import Effect, Narrate, Refused, RoleChanged
+from swarmtui.raft.log import Log
+from swarmtui.raft.notes import REFUSALS, Note
+from swarmtui.raft.reasons import Why
+from swarmtui.steps.step import Members, Message, MessageKind, NodeState
+
+TERMS_MAX = 12  # how many of a log's last terms a state has
+ENTRY_TERMS_MAX = 4  # how many of a message's entries it has the terms of
+_NOTES_WITH_REASON = (*REFUSALS, Note.DROPPED, Note.PRE_VOTE_ASKED_AGAIN)
+
+
+def log_terms(log: Log) -> tuple[tuple[int, int], ...]:
+    """Return the first index and the term of the log's last few terms, oldest first."""
+    newest_first: list[tuple[int, int]] = []
+    last = log.last
+    while last >= max(1, log.base) and len(newest_first) < TERMS_MAX:
+        term = log.term_at(last)
+        assert term is not None
+        last = max(log.base - 1, log.last_possible_match(last, term - 1))
+        newest_first.append((last + 1, term))
+    return tuple(reversed(newest_first))
+
+
+def members_of(configuration: Configuration) -> Members:
+    return Members(
+        tuple(member.name for member in configuration.voters),
+        tuple(member.name for member in configuration.outgoing),
+        tuple(member.name for member in configuration.learners),
+    )
+
+
+def state_of(
+    core: RaftCore, terms: tuple[tuple[int, int], ...], members: Members, elected_by: tuple[str, ...]
+) -> NodeState:
+    """Return the core's state. The caller passes the parts that rarely change, so that it can reuse them."""
+    log = core.log
+    role = core.role
+    name = core.name
+    progress = core.progress
+    votes: tuple[str, ...] = ()
+    if isinstance(role, Candidate):
+        granted = (name(id) for id, is_granted in role.votes.items() if is_granted)
+        votes = tuple(dict.fromkeys((name(core.node_id), *granted)))
+    elif role.leader == core.node_id:
+        votes = elected_by
+    return NodeState(
+        role.kind.value,
+        core.ballot.term,
+        name(core.ballot.vote),
+        name(role.leader),
+        log.base + 1,
+        log.last,
+        log.durable,
+        log.commit,
+        core.applied,
+        terms,
+        members,
+        votes,
+        tuple([(name(id), peer.next, peer.match) for id, peer in progress.items()]),
+        core.snapshot.index if core.snapshot else 0,
+    )
+
+
+def message_of(message: raft.AnyMessage, source: str, target: str) -> Message:
+    """Copy a message, whose ends have these names."""
+    copy = Message("", source, target, message.term, message.serial)
+    match message:
+        case raft.Append():
+            copy.kind = MessageKind.APPEND
+            copy.index = message.previous_index
+            copy.log_term = message.previous_term
+            copy.commit = message.commit
+            copy.entry_count = len(message.entries)
+            copy.entry_terms = tuple([entry.term for entry in message.entries[:ENTRY_TERMS_MAX]])
+        case raft.AppendReply():
+            copy.kind = MessageKind.APPEND_REPLY
+            copy.is_accepted = message.accepted
+            copy.index = message.match if message.accepted else message.conflict_index
+            copy.log_term = message.conflict_term
+        case raft.VoteRequest():
+            copy.kind = MessageKind.PRE_VOTE if message.pre else MessageKind.REQUEST_VOTE
+            copy.index = message.last_index
+            copy.log_term = message.last_term
+        case raft.VoteReply():
+            copy.kind = MessageKind.PRE_VOTE_REPLY if message.pre else MessageKind.VOTE_REPLY
+            copy.is_accepted = message.granted
+            copy.why = str(message.why or "")
+        case raft.SnapshotChunk():
+            copy.kind = MessageKind.SNAPSHOT
+            copy.index = message.mark.index
+            copy.log_term = message.mark.term
+        case raft.SnapshotReply():
+            copy.kind = MessageKind.SNAPSHOT_REPLY
+            copy.index = message.index
+            copy.is_accepted = message.installed
+        case raft.TimeoutNow():
+            copy.kind = MessageKind.TIMEOUT_NOW
+        case raft.ReadRequest():
+            copy.kind = MessageKind.READ
+        case raft.ReadReply():
+            copy.kind = MessageKind.READ_REPLY
+            copy.index = message.index
+            copy.is_accepted = bool(message.index)
+            copy.why = str(message.why or "")
+        case raft.RemovedNotice():
+            copy.kind = MessageKind.REMOVED
+            copy.index = message.index
+    return copy
+
+
+def reason_in(effects: Iterable[Effect]) -> Why | None:
+    """Return why a core refused its input or, if it did not, why it first changed its role."""
+    role_change = None
+    for effect in effects:
+        if type(effect) is Refused or (type(effect) is Narrate and effect.what in _NOTES_WITH_REASON):
+            return effect.why
+        if type(effect) is RoleChanged:
+            role_change = role_change or effect.why
+    return role_change
