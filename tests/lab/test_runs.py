@@ -113,7 +113,7 @@ def test_each_scene_has_a_question_that_ends_its_page(rule):
         ("vote-once", "deliver n3>n2", "although it already voted for n1"),
         ("persist-vote", "crash n2", "its vote for n1 is gone"),
         ("up-to-date-log", "deliver n1>n3", "although it ends in an older term"),
-        ("commit-own-term", "deliver n3>n1", "commits up to index 2"),
+        ("commit-own-term", "deliver n3>n1", "commits entry 2"),
         ("sync-before-reply", "deliver n1>n2", "replies before the entry is on disk"),
         ("read-quorum", "read n1", "without waiting for any other node"),
     ],
@@ -137,7 +137,7 @@ def test_changes_since_the_start_of_a_page_are_marked():
     for _ in range(2):
         run.next_page()
     screen = "\n".join(screen_lines(run, 80, 24, is_stepping=False))
-    assert re.findall(r"\* (\w+)", screen) == ["crashed", "new", "new", "new", "elected", "changed"]
+    assert re.findall(r"(n\d) \w+ +\*3 \*n5", screen) == ["n3", "n4", "n5"]
     assert re.findall(r"(n\d) .*\*(\(\d\))", screen) == [("n5", "(3)")]
 
 
@@ -146,13 +146,15 @@ def test_a_scene_shows_the_newest_leaders_view_and_marks_the_replaced_one():
     for _ in range(3):
         run.next_page()
     screen = "\n".join(screen_lines(run, 80, 24, is_stepping=False))
-    assert re.findall(r"LEADER\??", screen) == ["LEADER", "LEADER?"]
+    assert re.findall(r"LEADER\??", screen) == ["LEADER?", "LEADER"]
     assert re.search("n3 .* match 5", screen)
 
 
 def test_candidates_stay_candidates_after_a_split_vote():
     run = played("timeout n1; timeout n2; timeout n3; settle")
-    assert "".join(screen_lines(run, 80, 24)).count("▲ candidate") == 3
+    screen = "\n".join(screen_lines(run, 80, 24))
+    assert re.findall(r"▲ (n\d) candidate", screen) == ["n1", "n2", "n3"]
+    assert "split vote: nobody can get 2 votes in term 2" in screen
     for move in ("timeout n2", "settle"):
         run.make_move(move)
     assert [node.running_core.role.leader for node in run.cluster.nodes.values()] == ["n2"] * 3
@@ -283,24 +285,23 @@ def test_sentences_explain_where_commit_index_differs_from_figure_2():
     assert "which it knows is committed up to" in caption(run)
 
 
-def page_of_figure_8(number: int) -> str:
+def page_of_figure_8(number: int, width: int = 80, height: int = 24) -> str:
     run = scene("figure-8")
     for _ in range(number):
         run.next_page()
-    return "\n".join(screen_lines(run, 80, 24, is_stepping=False))
+    return "\n".join(screen_lines(run, width, height, is_stepping=False))
 
 
 def test_a_rewind_is_not_marked_as_a_change():
     page = page_of_figure_8(8)
     assert "Back to (c)" in page
-    assert not re.search(r"\* (elected|crashed|new term)", page)
-    assert "n1  [1]*[2]*[4]" in page
-    assert "n2  [1] (2)*(4)" in page
+    assert "n1 LEADER       4  n1   [1]*[2]*[4]" in page
+    assert "n2 follower     4  n1   [1] (2)*(4)" in page
 
 
 @pytest.mark.parametrize("number", [4, 5, 6])
 def test_the_entry_that_figure_8_asks_about_is_listed_with_its_copies(number):
-    assert "entry 2 term 2 no-op  on 3 of 5" in page_of_figure_8(number)
+    assert re.search("entry 2 term 2 no-op +on 3 of 5", page_of_figure_8(number, 120, 40))
 
 
 def test_the_header_names_both_leaders_of_one_term():

@@ -37,7 +37,7 @@ def drive(script: Script, user, size=(80, 24)) -> None:
 def test_a_scene_is_opened_paged_through_and_replayed_without_its_rule():
     async def user(app, pilot):
         assert "SIMULATED" in screen_text(app)
-        await pilot.press("m", "down", "down", "down", "enter", *["pagedown"] * 9)
+        await pilot.press("n", "down", "down", "down", "enter", *["pagedown"] * 9)
         assert "(e) n1 crashes" in screen_text(app)
         assert "no violation" in screen_text(app)
         await pilot.press("o")
@@ -52,15 +52,15 @@ def test_a_scene_is_opened_paged_through_and_replayed_without_its_rule():
 @pytest.mark.parametrize("size", [(80, 24), (160, 48)])
 def test_a_write_is_committed_with_the_mouse(size):
     async def user(app, pilot):
-        for text in ("─ n2 ", "t timeout", "╌▹", "╌▹", "a all", "w write", "a all"):
+        for text in (" n2 ", "T timeout", "╌▷", "╌▷", "a all", "W write", "a all"):
             lines = [(y, line) for y, line in enumerate(screen_text(app).splitlines()) if text in line]
-            y, line = next((y, line) for y, line in lines if text != "╌▹" or "RequestVote" in line)
+            y, line = next((y, line) for y, line in lines if text != "╌▷" or "RequestVote" in line)
             await pilot.click(offset=(line.index(text) + 1, y))
         assert app.lab.run.steps[1].move == "deliver n2>n3"
         assert "write x=1 to n2: acknowledged" in screen_text(app)
-        assert "t heartbeat" in screen_text(app)
+        assert "T heartbeat" in screen_text(app)
         assert "x=0" in screen_text(app)
-        await pilot.press("t", "a")
+        await pilot.press("T", "a")
         assert "x=0" not in screen_text(app)
 
     drive(Script(), user, size)
@@ -68,9 +68,9 @@ def test_a_write_is_committed_with_the_mouse(size):
 
 def test_a_challenge_is_solved_and_saved():
     async def user(app, pilot):
-        await pilot.press("i")
+        await pilot.press("h")
         assert "Hint 1/2" in screen_text(app)
-        await pilot.press("t", "c", "left", "2", "t", "a", "q")
+        await pilot.press("T", "K", "left", "tab", "T", "a", "q")
         assert "Your answer is not saved" in screen_text(app)
         await pilot.press("s")
 
@@ -103,7 +103,7 @@ def test_random_keys_violate_nothing():
     drive(find_script("figure-8", Path()), user)
 
 
-@pytest.mark.parametrize("key", ["m", "question_mark"])
+@pytest.mark.parametrize("key", ["n", "question_mark"])
 def test_a_dialog_survives_the_narrowest_windows(key):
     async def user(app, pilot):
         await pilot.press(key)
@@ -117,7 +117,7 @@ def test_a_dialog_survives_the_narrowest_windows(key):
 
 def test_two_choices_that_arrive_together_close_a_menu_once():
     async def user(app, pilot):
-        await pilot.press("m")
+        await pilot.press("n")
         options = app.screen.query_one(OptionList)
         options.action_select()
         options.action_select()

@@ -97,7 +97,7 @@ def _with_flights(picture: RaftPicture, view: View) -> RaftPicture:
             overdue.add(message.key)
         elif arrival is None or arrival > shown.key:
             flights.append(Flight(message, 1.0 if is_exact else _progress(message, now - step.time)))
-    if not is_exact:
+    if not is_exact and picture.includes is None:
         for sent_at, message in history.heartbeats.values():
             if 0 <= now - sent_at < message.delay_s:
                 flights.append(Flight(message, _progress(message, now - sent_at)))

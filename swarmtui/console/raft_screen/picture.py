@@ -123,4 +123,6 @@ class RaftPicture:
         """Why no leader can be elected, or ""."""
         running = [name for name in self.names if self.history.power_at(name, self.position) == Power.RUNNING]
         sides = self.history.sides_at(self.position)
-        return lost_majority(self.states, running, sides) or split_vote(self.states, running)
+        # A lesson pauses managers to show one message at a time, and then their absence is not the subject.
+        lost = lost_majority(self.states, running, sides) if self.includes is None else ""
+        return lost or split_vote(self.states, running)
