@@ -71,8 +71,8 @@ def measure_rounds(checkout: Path) -> list[dict[str, float]]:
         os.write(terminal.main, SUPPORTS_SYNCHRONIZED_OUTPUT)
         terminal.until(FRAME_END, PATIENCE_S)
         terminal.drain(PAUSE_S)
-        os.write(terminal.main, b":kv put colour red\r")
-        terminal.until(b"written as version", PATIENCE_S)
+        os.write(terminal.main, b":service update --force web\r")
+        terminal.until(b"web updated", PATIENCE_S)
         terminal.drain(PAUSE_S)
         os.write(terminal.main, b"I")
         return [measure(terminal) for _ in range(ROUNDS)]

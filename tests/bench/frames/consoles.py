@@ -74,9 +74,6 @@ class TalkativeLink(cluster_link.ClusterLink):
                 await trio.sleep(OUTPUT_INTERVAL_S)
                 self._print(self._followed, 1)
 
-    def follow_messages(self, managers: frozenset[str]) -> None:
-        pass
-
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         new_tasks = [task for task in tasks if restart or task not in self._followed]
         self._followed = tuple(tasks)

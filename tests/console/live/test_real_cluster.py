@@ -22,11 +22,10 @@ from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.start import open_console
-from swarmtui.explain.causal_order import in_causal_order
+from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.health.managers.quorum import QuorumHealth
 from swarmtui.interpreter.typed_line import split_commands
 from tests.console.support.live_console import PATIENCE_S, Console, run_console
-from tests.console.support.story_roles import check_roles
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
 
@@ -70,16 +69,16 @@ def test_the_question_of_a_second_command_counts_the_fault_of_the_first(live: Re
         live.run("heal")
 
 
-@pytest.mark.any_user
 async def check_replay_of_election(console: Console) -> None:
-    """Check the cards of each step, whose events are in the order in which real processes stamp them."""
+    """Check the step of the win, from the steps as real processes have stamped them."""
+    leadership = console.snapshot.leadership
     await console.pilot.press("i")
-    story = console.app.view().story.story
-    await console.pilot.press("space")
-    state = console.app.state
-    check_roles(story, state.travel.timeline, in_causal_order(state.model.events.events))
+    await console.until("the win", lambda _: f"leads term {leadership.term}, with " in screen_text(console.app))
+    assert f"{leadership.name} leads term {leadership.term}" in screen_text(console.app).splitlines()[0]
+    await console.pilot.press("escape")
 
 
+@pytest.mark.any_user
 def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         leader, term = console.snapshot.leadership.name, console.snapshot.leadership.term

@@ -1,19 +1,16 @@
 """In simulated runs with late and reordered reports, the console tells only what happened, and tells it once."""
 
 import re
-from collections import Counter
 from collections.abc import Iterator
 
 import pytest
 
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot
-from swarmtui.console.model.exchange import Delivery
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.happened.banner_history import ROWS_MAX
 from swarmtui.console.model.happened.incident import SAME_STEP_S
 from swarmtui.console.model.observations import EventSeen, MarkSeen
-from swarmtui.console.stories.election_messages import election_exchanges, elections_in
 from tests.console.support.simulated_run import LATE_S_MAX, SimulatedRun
 
 pytestmark = pytest.mark.slow
@@ -125,27 +122,12 @@ def check_terms(run: SimulatedRun, snapshot: ClusterSnapshot, moment: float) -> 
         assert known <= node.term <= max((term for _, term in own), default=0)
 
 
-def check_diagrams(run: SimulatedRun) -> None:
-    events = [seen.event for _, seen in run.stream if isinstance(seen, EventSeen)]
-    rows = [row for election in elections_in(events).values() for _, row in election_exchanges(election)]
-    arrows = [(arrow, row.text) for row in rows for arrow in row.arrows if row.ink != "follower"]
-    counts = {delivery: Counter() for delivery in Delivery}
-    for arrow, text in arrows:
-        counts[arrow.delivery][arrow.source, arrow.target, text] += 1
-    assert not counts[Delivery.ARRIVED] - run.received
-    not_lost = counts[Delivery.ARRIVED] + counts[Delivery.UNKNOWN]
-    for source, target, text in counts[Delivery.LOST]:
-        if text != "vote granted":  # a voter may repeat a grant without reporting it again
-            assert run.received[source, target, text] <= not_lost[source, target, text]
-
-
 def check_runs(seeds: range) -> None:
     for seed in seeds:
         run = SimulatedRun(seed)
         try:
             check_live_view(run)
             check_rewinding(run)
-            check_diagrams(run)
         except AssertionError as error:
             error.add_note(f"seed {seed}: {run.happened}")
             raise

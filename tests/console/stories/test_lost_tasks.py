@@ -5,10 +5,8 @@ import re
 import pytest
 import trio
 
-from swarmtui.client.cluster import connect_to
-from swarmtui.console.stories.catalogue import fault_story
-from swarmtui.console.stories.story import Phase, Story
-from tests.console.support.story_console import StoryConsole, phases, story_console
+from swarmtui.console.stories.story import Story
+from tests.console.support.story_console import StoryConsole, story_console
 from tests.system.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
@@ -57,7 +55,7 @@ async def test_tasks_that_are_only_cut_off_do_not_wait(world: World):
     async with story_console(world) as console:
         await console.run("partition --yes n1 / n2 / n3 n4", 5)
         story = console.own_story
-        assert story.steps[-1].phase is Phase.NO_QUORUM
+        assert story.steps[-1].text.startswith("nothing is scheduled: there is no ")
         assert len(drawn("●", console, story, -1)) == len(world.running("web")) == 4
 
 
@@ -67,32 +65,11 @@ async def test_a_task_that_died_with_its_node_never_runs_again(world: World, fau
     async with story_console(world) as console:
         (task,) = (task for task in console.reports.snapshot.tasks if task.node == "n1")
         await console.run(f"{fault} --yes n1 n2", 5)
+        stories = [console.own_story]
         await console.run("heal", 8)
-        story = console.own_story
-        fault_position = [step.phase for step in story.steps].index(Phase.FAULT)
+        stories += [] if survives else [console.own_story]
         glyphs = set()
-        for position in range(fault_position, len(story.steps)):
-            glyphs |= {box.glyph for box in console.boxes(story, position, "n1") if box.id == task.id}
-        if survives:
-            assert "✗" not in glyphs
-        else:
-            assert glyphs == {"✗"}
-
-
-@simulated
-async def test_an_election_between_the_kills_of_one_command_does_not_hide_the_lost_quorum(world: World):
-    async with story_console(world, hurry=True) as console, connect_to(world.cluster_directory) as cluster:
-        await cluster.host.power("n1", "kill")
-        await trio.sleep(0.05)
-        winner = world.leader
-        (voter,) = {"n2", "n3"} - {winner}
-        await cluster.host.power(voter, "kill")
-        await trio.sleep(3)
-        kill = next(event for event in console.reports.events if event.text == "kill n1")
-        story = fault_story(kill, console.reports)
-        assert phases(story) == "fault step down no quorum waiting"
-        assert drawn("●", console, story, -1) == running(console, winner, "n4")
-
-        await console.run("heal", 5)
-        for story in (console.own_story, fault_story(kill, console.reports)):
-            assert phases(story).startswith("fault step down no quorum quorum")
+        for story in stories:
+            for position in range(len(story.steps)):
+                glyphs |= {box.glyph for box in console.boxes(story, position, "n1") if box.id == task.id}
+        assert ("✗" not in glyphs) if survives else (glyphs == {"✗"})

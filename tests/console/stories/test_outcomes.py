@@ -13,9 +13,8 @@ from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.model.observations import LogSeen
 from swarmtui.console.panes.raft_log.log_figure import log_figure
-from swarmtui.console.stories.catalogue import entry_story
+from swarmtui.console.stories.catalogue import entry_replay
 from swarmtui.console.stories.own_changes import OwnChange
-from swarmtui.console.stories.story import Phase, Story
 from swarmtui.console.view import View
 from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.objects.no_effect import NoEffect, NoEffectCause
@@ -32,10 +31,6 @@ def own_line(console: StoryConsole) -> str:
     return texts([figure.newest])[0].partition(" ")[2]
 
 
-def first_apply(story: Story):
-    return next(step for step in story.steps if step.phase is Phase.APPLY)
-
-
 async def put_red(world: World) -> int:
     await world.must("kv put colour red")
     await trio.sleep(1)
@@ -50,59 +45,29 @@ async def test_a_refused_swap_has_its_condition_from_the_start_and_its_outcome_o
         assert not await console.run("kv cas colour 1 blue")
         await world.must("kv put colour green")
         assert own_line(console) == "no change: put colour = blue if version 1"
-
-        story = console.own_story
-        assert story.title == "A write: put colour = blue if its version is 1"
-        assert story.steps[0].text.endswith(": put colour = blue if its version is 1")
-        applied = first_apply(story)
-        assert applied.text == f"n1 checked colour: its version is {version}, so every manager leaves it red"
-        for step in story.steps[: story.steps.index(applied)]:
-            assert "no change" not in repr(step)
-        assert console.cards(story, -1).count("no change") == 3
-
-        explained = await world.run(f"explain {applied.scene.entry.index}")
+        assert f"its condition did not hold, as colour was red, at version {version}" in console.replayed("I")
+        explained = await world.run(f"explain {version + 1}")
         assert f"did not hold, as colour was red, at version {version}." in " ".join(explained.out.split())
 
 
 @pytest.mark.slow
 @simulated
-async def test_other_conditions_have_their_outcomes(world: World):
-    async with story_console(world) as console:
-        version = await put_red(world)
-        assert await console.run(f"kv cas colour {version} blue")
-        assert own_line(console) == f"put colour = blue if version {version}"
-        assert first_apply(console.own_story).why.startswith("Its condition holds")
-
-        await console.run("kv cas colour 0 green")
-        assert console.own_story.title == "A write: put colour = green if it does not exist"
-        assert first_apply(console.own_story).text.endswith("so every manager leaves it blue")
-
-        await console.run("kv write a 1 --if paid=3")
-        absent = "n1 checked paid: it does not exist, so every manager leaves it absent"
-        assert first_apply(console.own_story).text == absent
-
-
-@pytest.mark.slow
-@simulated
-async def test_a_duplicate_is_told_from_a_failed_condition_unless_an_older_node_reported_it(world: World):
+async def test_a_duplicate_is_told_from_a_failed_condition(world: World):
     async with story_console(world) as console, connect_to(world.cluster_directory) as cluster:
         swap = Transaction((Put("a", b"1", expected=0),), session=5, serial=1, lowest=1, since=world.store.index)
         for _ in range(2):
             await cluster.ask("n1", Propose.of(swap))
         index = world.store.index
         await trio.sleep(1)
-        assert "it was a duplicate, which its client" in first_apply(entry_story(index, console.reports)).why
+        assert "it was a duplicate, which its client" in console.screen(
+            entry_replay(index, console.reports).passage.end
+        )
 
         recorded = LogCache()
         for _, seen in opening_observations(console.console.model, {}, time.time()):
             if isinstance(seen, LogSeen):
                 recorded.add_entries(seen.node, seen.lines)
-        assert recorded.best_line(index) == console.reports.log.best_line(index)
-
-        for log in console.reports.log.nodes.values():
-            log.no_effects.clear()
-        why = first_apply(entry_story(index, console.reports)).why
-        assert why == "It changed nothing: it was a duplicate, or its condition did not hold."
+        assert recorded.best_line(index) == console.console.model.log.best_line(index)
 
 
 @pytest.mark.slow

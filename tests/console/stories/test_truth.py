@@ -6,43 +6,44 @@ import re
 import time
 from collections import Counter
 
-import attrs
 import pytest
 import trio
 
 from swarmtui.console.drawing.ink import line_width, to_ascii
 from swarmtui.console.model import event_buffer
 from swarmtui.console.panes.teaching.story_pane import story_rows
-from swarmtui.console.stories.catalogue import NoStory, election_story, entry_story, fault_story
-from swarmtui.console.stories.entry_facts import entries_at
+from swarmtui.console.stories.catalogue import NoReplay, Replay, election_replay, entry_replay, fault_replay
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Story, StoryFrame
 from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.explain.event_fields import is_spec_change
 from swarmtui.explain.faults import is_fault_or_repair
-from swarmtui.objects.events.data import EventName, event_name
+from swarmtui.steps.passages import FAULT_CAUSES, is_campaign_start
+from swarmtui.steps.words import entry_at
 from tests.console.support import story_situations
 from tests.console.support.late_stamps import (
-    DELAY_MAX_S,
-    check_election_order,
     has_unordered_crash,
-    late_history,
     slot_order,
     with_late_stamps,
 )
-from tests.console.support.story_actors import actors, impossible_actions
+from tests.console.support.random_commands import (
+    UPDATE,
+    failing_commands,
+    halting_commands,
+    overwriting_commands,
+    quorum_commands,
+    random_commands,
+)
+from tests.console.support.story_actors import impossible_actions
 from tests.console.support.story_console import CRASHES, StoryConsole, story_console
-from tests.console.support.story_roles import check_roles
-from tests.console.support.story_truth import Wiretap, check_story
+from tests.console.support.story_truth import check_story
 from tests.console.support.story_turns import TurningPoints, check_cards
-from tests.explain.facts import narrated
 from tests.system.virtual.world import World, simulate
 
 COMMANDS_PER_RUN = 7
 SIZES = ((40, 8), (78, 20), (158, 44))
 FEW_EVENTS = 25
-FAULT = "A (fault|takeover|repair|lost quorum)"
-UPDATE = "service update --detach --env-add V={number}"
+FAULT = "A (fault|takeover|lost quorum)"
 NOTHING = "no story"
 
 COMMANDS = {
@@ -82,7 +83,7 @@ COMMANDS = {
     "fill 5": NOTHING,
     "raft snapshot": NOTHING,
 }
-"""Each kind of command, and the title of the story that `I` may play after it."""
+"""Each kind of command, and the subject of what `I` may play after it."""
 
 
 def check_drawing(story: Story, reports: Reports, dice: random.Random) -> None:
@@ -97,16 +98,12 @@ def check_drawing(story: Story, reports: Reports, dice: random.Random) -> None:
 
 
 def all_stories(reports: Reports, first_index: int) -> list[Story]:
-    stories = [fault_story(event, reports) for event in reports.events if is_fault_or_repair(event)]
-    with contextlib.suppress(NoStory):
-        stories.append(election_story(reports))
-    changes = {event.index for event in reports.events if is_spec_change(event)}
-    for index in range(first_index, reports.log.last_index + 1):
-        if terms := entries_at(index, reports):
-            stories += [entry_story(index, reports, term) for term in terms]
-        elif index in changes:  # the console fetches only the last entries of a burst
-            stories.append(entry_story(index, reports))
-    return stories
+    replays = [fault_replay(event, reports) for event in reports.events if is_fault_or_repair(event)]
+    with contextlib.suppress(NoReplay):
+        replays.append(election_replay(reports))
+    changes = {event.index for event in reports.events if is_spec_change(event) and event.index >= first_index}
+    replays += [entry_replay(index, reports) for index in sorted(changes)]
+    return [replay.story for replay in replays if replay.story is not None]
 
 
 def check_late_stamps(stories: list[Story], late: Reports, first_index: int) -> None:
@@ -114,82 +111,8 @@ def check_late_stamps(stories: list[Story], late: Reports, first_index: int) -> 
     assert in_causal_order(late.events) == late.events
     late_stories = all_stories(late, first_index)
     for story, late_story in zip(stories, late_stories, strict=True):
-        check_election_order(late_story, late)
         assert set(slot_order(late_story)) == set(slot_order(story)), late_story
         assert slot_order(late_story) == slot_order(story) or has_unordered_crash(story, late), late_story
-
-
-def check_roles_of_late_reports(console: StoryConsole, first_index: int, dice: random.Random) -> None:
-    reports, timeline = late_history(console.console, lambda node: dice.choice((0, dice.uniform(0, DELAY_MAX_S))))
-    for story in all_stories(reports, first_index):
-        check_roles(story, timeline, reports.events)
-
-
-def random_commands(world: World, managers: int, dice: random.Random) -> list[str]:
-    one, other = dice.sample([f"n{number + 1}" for number in range(managers)], 2)
-    leader = world.leader or one
-    write = f"offer {leader} colour {dice.randrange(1000)}"
-    choices = [
-        [write],
-        [f"kill --yes {leader}"],
-        [f"kill --yes {one}", write],
-        [f"pause --yes {one}", write],
-        [f"partition --yes {leader}", write],
-        [f"cut --yes {one} {other} --one-way", write],
-        [f"drain --yes {one}"],
-        [f"service scale --detach web={dice.randrange(3, 9)}"],
-        ["raft snapshot"],
-        [UPDATE.format(number=dice.randrange(1000)) + f" --update-order {dice.choice(('stop', 'start'))}-first web"],
-        [f"node promote n{managers + 1}", write],
-        [f"node demote {one}", write],
-        *[["heal"]] * 3,
-    ]
-    return dice.choice(choices)
-
-
-def overwriting_commands(world: World, managers: int, dice: random.Random) -> list[str]:
-    """Cut off the leader with a write, alone or with a follower, or else heal the cluster."""
-    if not world.leader or dice.random() < 0.5:
-        return ["heal"]
-    followers = [f"n{number + 1}" for number in range(managers) if f"n{number + 1}" != world.leader]
-    side = " ".join([world.leader, *dice.sample(followers, dice.randrange(managers // 2))])
-    return [f"partition --yes {side}", f"offer {world.leader} colour {dice.randrange(1000)}"]
-
-
-def failing_commands(world: World, managers: int, dice: random.Random) -> list[str]:
-    """Update the service to a version that crashes or works, roll it back, or scale it."""
-    order = dice.choice(("stop-first", "start-first"))
-    update = f"{UPDATE.format(number=dice.randrange(1000))} --update-order {order} --rollback-order {order}"
-    failing = f"{update} --args {dice.choice((CRASHES, 'false'))} --update-failure-action"
-    choices = [
-        f"{failing} rollback web",
-        f"{failing} pause web",
-        f"{update} --args 'sleep infinity' --update-parallelism {dice.choice((1, 2))} web",
-        "service rollback --detach web",
-        f"service scale --detach web={dice.randrange(2, 9)}",
-    ]
-    return [dice.choice(choices)]
-
-
-def quorum_commands(world: World, managers: int, dice: random.Random) -> list[str]:
-    """Take away the majority or pause the leader, or else bring back one manager or all."""
-    names = [f"n{number + 1}" for number in range(managers)]
-    if not world.leader or dice.random() < 0.3:
-        return [dice.choice(("heal", "heal", "undo", f"kill --yes {dice.choice(names)}"))]
-    most = " ".join(dice.sample(names, managers // 2 + 1))
-    choices = [f"kill --yes {most}", f"pause --yes {most}", f"partition --yes {' / '.join(names)}"]
-    return [dice.choice([*choices, f"pause --yes {world.leader}"])]
-
-
-def halting_commands(world: World, managers: int, dice: random.Random) -> list[str]:
-    """Halt or cut off a manager just before or after a change, or else heal the cluster."""
-    if not world.leader or dice.random() < 0.35:
-        return [dice.choice(("heal", "heal", "undo"))]
-    victim = dice.choice((world.leader, f"n{dice.randrange(managers) + 1}"))
-    fault = f"{dice.choice(('pause', 'pause', 'kill', 'partition'))} --yes {victim}"
-    write = f"offer {world.leader} colour {dice.randrange(1000)}"
-    scale = f"service scale --detach web={dice.randrange(3, 9)}"
-    return dice.choice(([fault], [fault], [write, fault], [fault, write], [scale, fault]))
 
 
 def in_turn(*lines: str):
@@ -207,8 +130,8 @@ def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8), sit
 
     async def scenario(world: World) -> None:
         async with story_console(world, managers, hurry=dice.random() < 0.3) as console:
-            first_index = console.reports.log.last_index
-            turning_points = TurningPoints(world, tap)
+            first_index = world.store.index
+            turning_points = TurningPoints(world)
             drawn = []
             has_occurred = situation is None
             for _ in range(COMMANDS_PER_RUN):
@@ -217,38 +140,50 @@ def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8), sit
                 await trio.sleep(dice.choice(waits_s))
                 reports = console.reports
                 stories = all_stories(reports, first_index)
-                turning_points.check(stories, reports.snapshot)
+                turning_points.check(stories)
                 for story in stories:
-                    check_story(story, world, tap)
+                    check_story(story, world)
                     check_drawing(story, reports, dice)
                     if story not in drawn:
                         check_cards(story, console.timeline)
                         assert not list(impossible_actions(story, console.timeline))
-                        check_roles(story, console.timeline, reports.events)
                         drawn.append(story)
                     checked.update(step.phase for step in story.steps)
                 check_late_stamps(stories, with_late_stamps(reports, stamp_dice), first_index)
                 has_occurred = has_occurred or situation(stories, reports)
-            check_roles_of_late_reports(console, first_index, stamp_dice)
             assert has_occurred, "this seed no longer produces its situation; choose another"
 
-    with pytest.MonkeyPatch.context() as monkeypatch:
-        tap = Wiretap(monkeypatch)
-        simulate(scenario, seed)
+    simulate(scenario, seed)
     return checked
 
 
-def press(console: StoryConsole, key: str) -> Story | None:
+def press(console: StoryConsole, key: str) -> Replay | None:
     try:
         return console.press(key)
-    except NoStory as error:
+    except NoReplay as error:
         if error.__cause__ is not None:
             raise
         return None
 
 
-async def check_keys_after(command: str, console: StoryConsole, tap: Wiretap, dice: random.Random) -> Story | None:
-    """Run a command, check what `I` and `i` play, and return the story of `I`."""
+def subject_of(replay: Replay, console: StoryConsole) -> str:
+    """Return the title of a change's story, or say what the replay's steps begin with."""
+    if replay.passage is None:
+        return replay.story.title
+    history = console.reports.steps
+    first = history.steps[replay.passage.start]
+    last = history.steps[replay.passage.end]
+    if first.cause in FAULT_CAUSES:
+        return "A fault"
+    if is_campaign_start(first):
+        return "A takeover"
+    if last.state.members != history.state_before(last).members:
+        return f"A change of the members: {' '.join(last.state.members.names)}"
+    return f"A write: {entry_at(first.state.last, first.state, history.entries).text}"
+
+
+async def check_keys_after(command: str, console: StoryConsole, dice: random.Random) -> Replay | None:
+    """Run a command, check what `I` and `i` play, and return the replay of `I`."""
     world = console.console.world
     snapshot = console.reports.snapshot
     names = [node.name for node in snapshot.nodes]
@@ -261,18 +196,22 @@ async def check_keys_after(command: str, console: StoryConsole, tap: Wiretap, di
     has_succeeded = await console.run(command.format(**words), dice.choice((0.4, 3, 8)))
     change = press(console, "I")
     election = press(console, "i")
-    for story in filter(None, (change, election)):
-        check_story(story, world, tap)
+    steps = console.reports.steps.steps
+    for story in (replay.story for replay in (change, election) if replay and replay.story):
+        check_story(story, world)
         check_drawing(story, console.reports, dice)
     if change is not None and has_succeeded:
-        assert re.match(COMMANDS[command].format(**words), change.title), (command, change.title)
-        assert change.steps[-1].moment >= began_at, (command, change)
+        subject = subject_of(change, console)
+        assert re.match(COMMANDS[command].format(**words), subject), (command, subject)
+        ended_at = steps[change.passage.end].time if change.passage else change.story.steps[-1].moment
+        assert ended_at >= began_at - 1e-6, (command, change)
     if election is not None:
-        assert election.title.endswith(f" term {max(tap.led_terms)}")
+        candidates = (step.state for step in steps if step.state and step.state.role == "candidate")
+        assert steps[election.passage.end].state.term == max(state.term for state in candidates)
     return change
 
 
-def check_keys(seed: int, commands: list[str], events_kept: int) -> dict[str, Story | None]:
+def check_keys(seed: int, commands: list[str], events_kept: int) -> dict[str, Replay | None]:
     """Return what `I` played after each command."""
     dice = random.Random(seed)
     played = {}
@@ -280,11 +219,10 @@ def check_keys(seed: int, commands: list[str], events_kept: int) -> dict[str, St
     async def scenario(world: World) -> None:
         async with story_console(world, 3) as console:
             for command in commands:
-                played[command] = await check_keys_after(command, console, tap, dice)
+                played[command] = await check_keys_after(command, console, dice)
 
     with pytest.MonkeyPatch.context() as monkeypatch:
         monkeypatch.setattr(event_buffer, "EVENTS_MAX", events_kept)
-        tap = Wiretap(monkeypatch)
         simulate(scenario, seed)
     return played
 
@@ -344,49 +282,6 @@ def test_the_stories_of_many_runs_are_true(seed):
 @pytest.mark.parametrize("commands", [overwriting_commands, failing_commands, quorum_commands])
 def test_the_stories_of_overwritten_writes_failed_updates_and_lost_quorums_are_true(commands, seed):
     assert check_seed(seed, commands)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("paused_s", [0.2, 3])
-def test_a_paused_leader_takes_no_part_in_the_election_that_it_answers_afterwards(paused_s):
-    async def scenario(world: World) -> None:
-        async with story_console(world, 3) as console:
-            await world.must("pause --yes n1")
-            await world.until(lambda: world.leader in ("n2", "n3"), 10, "a new leader")
-            await trio.sleep(paused_s)
-            await console.run("resume n1")
-            answers = [event_name(event) for event in world.events if event.node == "n1"]
-            assert {EventName.VOTE_GRANTED, EventName.VOTE_REFUSED}.intersection(answers)
-            reports = console.reports
-            # Whether n1 grants its vote depends on which of its connections it reads first.
-            vote = narrated("n1", "vote granted", term=reports.snapshot.leadership.term, to=world.leader)
-            with_vote = attrs.evolve(reports, events=[*reports.events, attrs.evolve(vote, time=time.time(), seq=999)])
-            for story in (election_story(reports), election_story(with_vote)):
-                assert not list(impossible_actions(story, console.timeline))
-                assert not any("n1" in actors(step) for step in story.steps[1:])
-
-    simulate(scenario, 1)
-
-
-@pytest.mark.slow
-def test_a_resumed_leader_learns_of_the_new_term_before_it_votes_in_it():
-    assert check_seed(14, quorum_commands, situation=story_situations.a_resumed_leader_votes_at_once)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("fault", ["partition --yes n1", "kill --yes n2 n3", "pause --yes n2 n3"])
-def test_a_write_that_is_reported_after_a_fault_is_shown_before_it(fault):
-    async def scenario(world: World) -> None:
-        async with story_console(world, 3) as console:
-            first_index = console.reports.log.last_index
-            await world.must("kv put a 1")  # the managers report this at once, and then nothing for a moment
-            await world.must("kv put b 2")
-            await console.run(fault)
-            for story in all_stories(console.reports, first_index):
-                assert not list(impossible_actions(story, console.timeline))
-                assert not any("caught up" in step.text for step in story.steps)
-
-    simulate(scenario, 1)
 
 
 @pytest.mark.slow

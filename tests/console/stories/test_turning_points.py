@@ -1,4 +1,4 @@
-"""Failed updates, rollbacks, lost quorums and paused leaders have their turning points, on the virtual cluster."""
+"""Failed updates and rollbacks have their turning points, on the virtual cluster."""
 
 import re
 
@@ -6,7 +6,6 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.client.cluster import connect_to
 from swarmtui.console.panes.teaching.story_pane import _caption_text
 from swarmtui.console.stories.story import Kind, Phase, Story
 from swarmtui.console.stories.turning_points import TURNING_POINTS
@@ -134,144 +133,3 @@ async def test_a_scale_down_ends_with_all_the_tasks_that_were_stopped(world: Wor
         assert story.steps[-1].text.endswith("stopped web.4, web.5, web.6 and web.7")
         cards = console.cards(story, -1)
         assert (cards.count("○ web."), cards.count("+1")) == (4, 3)
-
-
-@pytest.mark.parametrize("outage_s", [4, 40])
-@simulated
-async def test_a_lost_quorum_shows_the_step_down_the_missing_votes_and_the_return(world: World, outage_s):
-    async with story_console(world, 5) as console:
-        await console.run("kill --yes n3 n4 n5", outage_s)
-        assert phases(console.own_story).startswith("fault step down no quorum")
-        await console.run("heal", 5)
-        story = console.own_story
-        assert story.kind is Kind.LOST_QUORUM
-        assert [step.text for step in story.steps[1:5]] == [
-            "kill n3, kill n4, kill n5",
-            "the leader n1 stepped down: no majority answers",
-            "no leader can be elected. 2 of 5 cannot win: 3 are needed",
-            "n3, n4 and n5 are back: 5 of 5 managers are a majority again",
-        ]
-        assert story.steps[4].why.endswith("The cause: n3, n4 and n5 were started again.")
-        assert console.cards(story, 3).count("KILLED") == 3
-        assert console.cards(story, 3).count("reaches 2") == 2
-        assert console.cards(story, 4).count("reaches 5") == 5
-        for position in range(4, len(story.steps)):
-            assert not re.search("KILLED|connecting", console.cards(story, position))
-
-
-@simulated
-async def test_a_manager_that_is_not_enough_is_not_called_a_majority(world: World):
-    async with story_console(world, 5) as console:
-        await console.run("kill --yes n2 n3 n4 n5", 3)
-        await console.run("start n2", 3)
-        assert console.own_story.steps[3].text.endswith("2 of 5 cannot win: 3 are needed")
-        await console.run("start n3", 5)
-        story = console.own_story
-        assert story.steps[position_of(Phase.QUORUM, story)].text == "n3 is back: 3 of 5 managers are a majority again"
-
-
-@simulated
-async def test_a_lost_minority_and_an_earlier_outage_are_no_lost_quorum(world: World):
-    async with story_console(world, 5) as console:
-        await console.run("kill --yes n3 n4 n5", 3)
-        await console.run("heal", 5)
-        await console.run(f"kill --yes {world.leader} n5", 5)
-        assert console.own_story.kind is Kind.TAKEOVER
-
-
-@simulated
-async def test_a_paused_leader_learns_of_the_new_term_before_its_write_is_overwritten(world: World):
-    async with story_console(world) as console, connect_to(world.cluster_directory) as cluster:
-        await world.must("partition n1")
-        world.start("offer n1 colour red")
-        await trio.sleep(0.2)
-        await cluster.host.power("n1", "pause")  # the command would take so long that n1 steps down first
-        await trio.sleep(4)
-        await console.run("heal", 3)
-        story = console.own_story
-        assert phases(story) == "waiting win conflict heal new term repair repair"
-        learned = position_of(Phase.NEW_TERM, story)
-        assert re.fullmatch(r"n1 learned of term 3 from n\d, and stepped down", story.steps[learned].text)
-        assert "LEADER?" in console.cards(story, learned - 1)
-        assert "LEADER?" not in console.cards(story, learned)
-
-
-@pytest.mark.parametrize(("fault", "expected"), [("pause", "fault new term catch up"), ("kill", "fault catch up")])
-@simulated
-async def test_only_a_leader_that_was_paused_still_takes_itself_for_the_leader(world: World, fault, expected):
-    async with story_console(world) as console:
-        await console.run(f"{fault} --yes n1", 3)
-        await console.run("heal", 3)
-        assert phases(console.own_story) == expected
-
-
-@simulated
-async def test_a_paused_leader_also_learns_of_the_new_term_before_another_election(world: World):
-    async with story_console(world) as console:
-        await console.run("pause --yes n1", 3)
-        await console.run(f"kill --yes {world.leader}", 3)
-        await console.run("resume n1", 5)
-        assert re.search("quorum.* new term .*win", phases(console.own_story))
-
-
-@simulated
-async def test_a_kill_that_replaces_a_pause_does_not_end_the_lost_quorum(world: World):
-    async with story_console(world) as console:
-        await console.run("pause --yes n2 n3", 3)
-        await console.run("kill --yes n2 n3", 3)
-        assert phases(console.own_story).startswith("fault step down fault no quorum")
-        assert console.own_story.steps[2].text == "kill n2, kill n3"
-
-
-async def crash(name: str, world: World) -> None:
-    """End a node's process without the host, as `kill -9` in a shell does."""
-    await world.nodes[name].crash()
-    await trio.sleep(3)
-
-
-@simulated
-async def test_a_manager_that_exited_earlier_does_not_count_in_a_lost_quorum(world: World):
-    async with story_console(world, 5) as console:
-        await crash("n2", world)
-        await console.run("kill --yes n3 n4 n5", 3)
-        await console.run("start n3 n4", 5)
-        story = console.own_story
-        no_quorum = story.steps[position_of(Phase.NO_QUORUM, story)]
-        assert no_quorum.text.endswith("1 of 5 cannot win: 3 are needed")
-        assert "But n2 is down, and n3, n4 and n5 are killed." in no_quorum.why
-        assert "3 of 5 managers are a majority again" in story.steps[position_of(Phase.QUORUM, story)].text
-        assert all("EXITED" in console.cards(story, position) for position in range(len(story.steps)))
-
-
-@pytest.mark.parametrize("repair", ["heal", "start n3"])
-@simulated
-async def test_a_manager_that_exits_can_take_the_quorum_away(world: World, repair):
-    async with story_console(world) as console:
-        await console.run("kill --yes n2", 3)
-        await crash("n3", world)
-        await console.run(repair, 5)
-        story = console.press("i")
-        assert story.kind is Kind.LOST_QUORUM
-        assert phases(story).startswith("before fault step down no quorum quorum")
-        assert story.steps[1].text == "n3 exited unexpectedly"
-        assert "EXITED" in console.cards(story, 1)
-        assert story.steps[4].why.endswith(f"{'n2' if repair == 'heal' else 'n3'} was started again.")
-
-
-@simulated
-async def test_the_takeover_from_a_leader_that_exited_begins_with_its_exit(world: World):
-    async with story_console(world) as console:
-        await crash("n1", world)
-        story = console.press("i")
-        assert [step.text for step in story.steps[:2]] == ["n1 leads term 2", "n1 exited unexpectedly"]
-        assert "LEADER" in console.cards(story, 0)
-
-
-@simulated
-async def test_a_timer_that_has_run_out_is_not_drawn_full(world: World):
-    async with story_console(world) as console:
-        await console.run("kill --yes n1", 3)
-        story = console.own_story
-        asked = position_of(Phase.PRE_VOTE, story)
-        assert "timer ran out" in story.steps[asked].text
-        assert "timed out" in console.cards(story, asked)

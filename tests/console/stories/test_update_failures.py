@@ -3,7 +3,7 @@
 import pytest
 import trio
 
-from swarmtui.console.stories.catalogue import entry_story
+from swarmtui.console.stories.catalogue import entry_replay
 from swarmtui.console.stories.story import Phase, Story
 from swarmtui.explain.event_fields import is_spec_change
 from tests.console.support.story_console import CRASHES, StoryConsole, story_console
@@ -37,7 +37,7 @@ async def test_a_task_that_is_killed_after_its_monitor_period_is_no_failure(worl
         await console.run(before, MONITORED_S)
         await console.run(f"kill --yes {task}")
         await console.run("service rollback -d web", 15)
-        story = entry_story(index, console.reports)
+        story = entry_replay(index, console.reports).story
         assert story.title == "A rollback: the update of web is undone"
         assert not crashes(story)
 
@@ -50,7 +50,7 @@ async def test_the_task_that_paused_the_update_is_told_and_not_an_earlier_one_th
         await console.run("kill --yes web.3", MONITORED_S)
         await console.run("service scale -d web=5", 0.3)
         await console.run("kill --yes web.5", 3)
-        story = entry_story(index, console.reports)
+        story = entry_replay(index, console.reports).story
         assert story.title.endswith("the update of web paused")
         assert crashes(story) == ["the new web.5 failed"]
 
@@ -62,7 +62,7 @@ async def test_a_restarted_global_task_is_named_after_its_node(world: World):
         index = await begin_update(console, f"{SLOW_UPDATE} agent")
         await console.run("kill --yes agent.n4", 1.5)
         await console.run("kill --yes agent.n4", 3)
-        assert crashes(entry_story(index, console.reports)) == ["the new agent.n4 failed"]
+        assert crashes(entry_replay(index, console.reports).story) == ["the new agent.n4 failed"]
 
 
 @pytest.mark.parametrize("is_rollback", [False, True], ids=["update", "rollback"])
@@ -74,6 +74,6 @@ async def test_the_tasks_of_a_later_service_with_the_same_name_are_left_out(worl
             await trio.sleep(40)
             index = await begin_update(console, "service rollback -d web")
         assert await console.run("service rm web", 2)
-        before = [step.text for step in entry_story(index, console.reports).steps]
+        before = [step.text for step in entry_replay(index, console.reports).story.steps]
         await console.run(f"service create -d --name web --replicas 4 -- {CRASHES}", 30)
-        assert [step.text for step in entry_story(index, console.reports).steps] == before
+        assert [step.text for step in entry_replay(index, console.reports).story.steps] == before

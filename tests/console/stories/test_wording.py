@@ -3,9 +3,7 @@
 import pytest
 
 from swarmtui.client.recording_file import RecordingReader
-from swarmtui.console.stories.catalogue import entry_story, fault_story
-from swarmtui.console.stories.entry_facts import entry_facts
-from swarmtui.console.stories.members import CONFIGURATION, member_changes
+from swarmtui.console.stories.catalogue import NoReplay, entry_replay, fault_replay
 from swarmtui.console.stories.reports import Reports
 from swarmtui.explain.event_fields import is_spec_change, new_update_state
 from swarmtui.explain.faults import is_fault_or_repair
@@ -13,10 +11,11 @@ from swarmtui.objects import older_wording
 from swarmtui.objects.records import Service
 from swarmtui.raft.configuration import Configuration, Member, Promotion
 from tests.console.support.recordings import RECORDING, loaded_replay
-from tests.console.support.story_console import phases, story_console
+from tests.console.support.story_console import story_console
 from tests.system.virtual.world import World, simulated
 
 NO_OP = "noop"
+CONFIGURATION = "configuration"
 RECORDING_0_15 = RECORDING.with_name("recording-0.15.0.rec")
 
 
@@ -49,7 +48,7 @@ async def test_a_running_cluster_writes_what_is_read(world: World):
         assert older_wording.nodes_in_banner(snapshot.banner.parts, names) == ("n1", world.leader)
 
         await console.run("node promote n4", 3)
-        lines = console.reports.log.nodes[world.leader].lines.values()
+        lines = console.console.model.log.nodes[world.leader].lines.values()
         assert {NO_OP, CONFIGURATION} <= {entry.kind for entry in lines}
         for entry in lines:
             assert older_wording.entry_contents(entry.text) == entry.contents
@@ -58,33 +57,18 @@ async def test_a_running_cluster_writes_what_is_read(world: World):
 def reports_at_end(path) -> Reports:
     replay = loaded_replay(RecordingReader(path))
     held = replay.show(replay.ends)
-    return Reports(held.snapshot, held.log, held.model.events.events, replay.timeline.marks_since)
+    return Reports(held.snapshot, held.model.events.events, replay.timeline.steps, replay.timeline.steps.last_position)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("path", [RECORDING, RECORDING_0_15], ids=lambda path: path.stem)
-def test_the_first_entry_of_a_term_is_recognised_in_an_old_recording(path):
-    reports = reports_at_end(path)
-    lines = {index: line for log in reports.log.nodes.values() for index, line in log.lines.items()}
-    assert any(entry.kind == NO_OP for entry in lines.values())
-    for index, entry in lines.items():
-        assert entry_facts(index, reports, entry.term).contents.begins_term == (entry.kind == NO_OP)
-
-
-@pytest.mark.slow
-def test_a_recording_of_0_15_replays_an_overwrite_a_rollback_and_a_promotion():
+def test_a_recording_of_0_15_replays_a_rollback_and_leaves_a_repair_to_explain():
     """It was made on three real managers and a worker. Never regenerate it."""
     reports = reports_at_end(RECORDING_0_15)
     *_, heal = filter(is_fault_or_repair, reports.events)
-    repair = fault_story(heal, reports)
-    assert repair.title == "A repair: put colour = red is overwritten"
-    assert phases(repair) == "waiting win conflict heal repair repair"
-    assert repair.steps[2].text.endswith("began its term")
-
+    with pytest.raises(NoReplay) as refusal:
+        fault_replay(heal, reports)
+    assert refusal.value.subject == heal
     update = next(event for event in reports.events if is_spec_change(event) and event.time > heal.time)
-    rollback = entry_story(update.index, reports)
+    rollback = entry_replay(update.index, reports).story
     assert rollback.title == "A rollback: the update of web failed, and is undone"
     assert rollback.steps[-1].why.startswith("The new web.1 had failed: exit 1.")
-
-    learner, voter = member_changes(reports)[-2:]
-    assert (learner.learners, voter.voters) == (("n4",), ("n1", "n2", "n3", "n4"))

@@ -63,9 +63,6 @@ class ScriptedCluster(ScriptedNodes):
         )
         self.emit(LogSeen(node, LogLines(lines, 1, member.last, member.commit)))
 
-    def follow_messages(self, managers: frozenset[str]) -> None:
-        self.watched_managers = managers
-
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         known = () if restart else self.followed
         fresh = [task for task in tasks if task not in known]

@@ -103,7 +103,6 @@ class ScriptedNodes:
         self.managers = [member for member in self.nodes.values() if member.role is NodeRole.MANAGER]
         self.values: dict[str, str] | None = None  # of the key-value store; None if no manager answers a read
         self.followed_key = ""
-        self.watched_managers: frozenset[str] = frozenset()
         self.ran: list[tuple[str, ...]] = []
         self.answers: dict[str, Answer] = {}
         self.followed: list[tuple[str, str]] = []

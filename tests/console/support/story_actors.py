@@ -1,6 +1,5 @@
 """Checks that a step agrees with the faults that its cards show: who can act, and which messages can arrive."""
 
-import re
 from collections.abc import Iterator
 
 from swarmtui.console.history.timeline import Timeline
@@ -10,19 +9,14 @@ from swarmtui.console.panes.teaching.story_cards import node_in_frame
 from swarmtui.console.stories.story import Phase, Step, Story, StoryFrame
 from swarmtui.explain.faults import is_dropped
 
-ACTION_NOTE = re.compile(r"voted |late vote|agrees|refused|timed out|\d votes?|won |elected|reaches")
-ALSO_ACTED = re.compile(r"; ([^;]*) (?:voted too late|asked too)")
-DONE_BY_OTHERS = ("voter", "learner", "removed", "conflicts")  # these rows say what a node is, not what it does
-
 
 def actors(step: Step) -> set[str]:
     """Return the nodes that send, receive or do something in the step."""
-    names = {name for name, (note, _) in step.scene.notes.items() if ACTION_NOTE.match(note)}
-    names.update(re.findall(r"n\d", " ".join(ALSO_ACTED.findall(step.text))))
+    names = set()
     for exchange in step.exchanges:
         names.update(arrow.source for arrow in exchange.arrows)
         names.update(arrow.target for arrow in exchange.arrows if arrow.delivery is Delivery.ARRIVED)
-        if step.phase not in (Phase.FAULT, Phase.HEAL) and exchange.text not in DONE_BY_OTHERS:
+        if step.phase is not Phase.FAULT:
             names.update(exchange.nodes)
     return names
 

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from types import SimpleNamespace
 
+import attrs
 import trio
 
 from swarmtui.client.cluster import connect_to
@@ -19,9 +20,13 @@ from swarmtui.console.live.log_requests import LogRequests
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.panes.teaching.story_cards import node_in_frame, task_boxes
 from swarmtui.console.panes.teaching.story_pane import story_rows
+from swarmtui.console.raft_screen.layout import draw_raft_screen
+from swarmtui.console.raft_screen.of_view import picture_of
+from swarmtui.console.stories.catalogue import Replay
 from swarmtui.console.stories.own_changes import OwnChanges
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Story, StoryFrame
+from swarmtui.console.view import TimeView, View
 from tests.console.support.virtual_console import VirtualConsole, watching
 from tests.system.virtual.tasks import TaskProcess
 from tests.system.virtual.world import World
@@ -73,17 +78,42 @@ class StoryConsole:
         await trio.sleep(then_wait_s)
         return result.code == 0
 
-    def press(self, key: str) -> Story:
-        """Return the story that `I` or `i` plays while the nodes are selected. Raises NoStory."""
-        reports = self.reports
-        travel = SimpleNamespace(timeline=self.timeline)
+    def press(self, key: str) -> Replay:
+        """Return what `I` or `i` replays while the nodes are selected. Raises NoReplay."""
         context = SimpleNamespace(
-            state=SimpleNamespace(own_changes=self.own_changes, travel=travel, held_view=None),
+            state=SimpleNamespace(own_changes=self.own_changes),
             screen=SimpleNamespace(current_pane="nodes", log_grid="log", what_happened="what happened"),
-            view=lambda: reports,
-            hint=lambda *_: "",
+            view=lambda: self.view,
         )
         return {"I": selection_or_last_change, "i": last_election}[key](context)
+
+    @property
+    def view(self) -> View:
+        reports = self.reports
+        model = self.console.model
+        known = model.used_keys.shown
+        return View(
+            reports.snapshot,
+            model.log,
+            reports.events,
+            model.output,
+            time.time(),
+            steps=reports.steps,
+            key_values=known,
+        )
+
+    def screen(self, position: int | None = None, width: int = 80, height: int = 22, topic=None) -> str:
+        """Return the Raft screen, live or paused at a position, with single spaces and its sentence in one piece."""
+        view = self.view
+        if position is not None:
+            paused = TimeView(0, 0, 0, 0, (), is_past=True, event=None)
+            view = attrs.evolve(view, time=paused, step_key=view.steps.steps[position].key)
+        lines = texts(draw_raft_screen(picture_of(view, "", topic), width, height).lines)
+        assert len(lines) == height
+        return " ".join(" ".join(line[1:-1] for line in lines).split())
+
+    def replayed(self, key: str) -> str:
+        return self.screen(self.press(key).passage.end)
 
     @property
     def reports(self) -> Reports:
@@ -92,7 +122,9 @@ class StoryConsole:
         self._added = len(self.console.observed)
         self.timeline.flush()
         model = self.console.model
-        return Reports(self.console.snapshot, model.log, model.events.events, self.timeline.marks_since)
+        return Reports(
+            self.console.snapshot, model.events.events, self.timeline.steps, self.timeline.steps.last_position
+        )
 
     def cards(self, story: Story, position: int) -> str:
         """Return the cards of a step at 80 columns, drawn from the history as the player draws them."""
@@ -111,7 +143,7 @@ class StoryConsole:
 
     @property
     def own_story(self) -> Story:
-        return self.press("I")
+        return self.press("I").story
 
 
 async def _crash(task: TaskProcess) -> int:

@@ -1,7 +1,6 @@
 """Recognises the rare situations for which a seed was chosen, so that a seed that no longer produces one fails."""
 
 from collections.abc import Iterator, Sequence
-from itertools import pairwise
 
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.rollouts import Rollout, first_failure, rollouts_of, slots_of
@@ -61,11 +60,3 @@ def an_update_stops_both_tasks_of_a_slot(stories: Sequence[Story], reports: Repo
     stops = {end.object: end.time for end in end_reports(reports).values() if is_stop(end)}
     slots = [story.task for story in stories if story.task and {story.task.old_id, story.task.new_id} <= stops.keys()]
     return any(abs(stops[slot.old_id] - stops[slot.new_id]) < TOGETHER_S for slot in slots)
-
-
-def a_resumed_leader_votes_at_once(stories: list[Story], reports: Reports) -> bool:
-    for story in stories:
-        for step, following in pairwise(story.steps):
-            if step.phase is Phase.NEW_TERM and following.text.startswith(f"{step.text.split()[0]} voted for"):
-                return True
-    return False

@@ -25,7 +25,6 @@ from swarmtui.console.app import ConsoleApp
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.stories.story import Phase
 from swarmtui.console.terminal.screen_files import screen_text
 from tests.console.support.live_console import Console
 from tests.system.cluster.real_cluster import ROOT, RealCluster, ended
@@ -136,16 +135,13 @@ async def draw_partition(real: RealCluster) -> None:
 
 async def draw_replay(real: RealCluster) -> None:
     """Draw the replay of a write, at the step in which the leader commits it."""
-    async with console_of(real, (120, 26)) as console:
-        view = console.app.view
+    async with console_of(real, (120, 36)) as console:
         await write_colour(console, "blue")
         await write_colour(console, "red")
         await console.pilot.pause(1)
         await console.pilot.press("I")
-        while view().story.step.phase is not Phase.COMMIT:
-            await console.pilot.press("pagedown")
-        await console.until("the end of the step", lambda _: view().story.progress == 1)
-        await console.pilot.pause(0.3)
+        while "which a majority has" not in " ".join(screen_text(console.app).replace("│", "").split()):
+            await console.pilot.press("left")
         screenshot(console.app).save(IMAGES / "replay.png", optimize=True)
 
 

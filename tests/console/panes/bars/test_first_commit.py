@@ -6,8 +6,6 @@ import pytest
 import trio
 
 from swarmtui.console.panes.bars.status_line import StatusLine
-from swarmtui.console.stories.catalogue import election_story
-from swarmtui.console.stories.story import Phase, StoryFrame
 from swarmtui.console.view import View
 from tests.console.support.story_console import StoryConsole, story_console, texts
 from tests.system.virtual.world import World, simulated
@@ -17,9 +15,9 @@ pytestmark = pytest.mark.slow
 FRAME_S = 0.05
 
 
-def header(console: StoryConsole, snapshot, story: StoryFrame | None = None) -> str:
+def header(console: StoryConsole, snapshot) -> str:
     model = console.console.model
-    return texts(StatusLine().draw(View(snapshot, model.log, (), model.output, snapshot.now, story=story), 160, 1))[0]
+    return texts(StatusLine().draw(View(snapshot, model.log, (), model.output, snapshot.now), 160, 1))[0]
 
 
 @simulated
@@ -39,8 +37,3 @@ async def test_writes_wait_until_a_new_leader_has_committed_its_first_entry(worl
         waiting = frames[0].node("n2")
         working = frames[statements.index("writes work")].node("n2")
         assert waiting.commit < waiting.last <= working.commit
-
-        # The history can be behind a replay's step, which tells of that commit.
-        story = election_story(console.reports)
-        committed = StoryFrame(story, [step.phase for step in story.steps].index(Phase.LEAD))
-        assert "writes wait" not in header(console, frames[0], committed)

@@ -5,13 +5,7 @@ import re
 import pytest
 import trio
 
-from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.panes.nodes.node_cards import build_card
-from swarmtui.console.stories.election_steps import summarise_election
-from swarmtui.console.stories.story import Phase
-from swarmtui.health.managers.quorum import QuorumHealth
 from tests.console.support.virtual_console import VirtualConsole, watching
 from tests.system.virtual.world import World, simulated
 
@@ -140,34 +134,6 @@ async def test_a_catch_up_names_the_log_or_snapshot_and_the_overwritten_entries(
         await console.until("a new leader", lambda snapshot: snapshot.leadership.name not in ("", "n1"))
         await world.must("heal")
         await told(console, "network healed.*overwritten on n1: .*put colour = red")
-
-
-@simulated
-async def test_a_replay_shows_the_timer_run_out_and_agrees_with_the_cards(world: World):
-    await start(world, managers=5)
-    async with watching(world) as console:
-        await trio.sleep(1)
-        await world.must("kill n1")
-        await told(console, "n1 killed")
-    timeline = Timeline(console.model.manifest)
-    for moment, observation in console.observed:
-        timeline.add(observation, moment)
-    timeline.flush()
-    election = summarise_election(console.model.events.events)
-    wait = election.steps[2]
-    win = election.steps[-1]
-    waiting, won = (timeline.state_at(step.moment)[0].snapshot(step.moment) for step in (wait, win))
-    assert wait.phase is Phase.TIMEOUT
-    assert waiting.node(wait.exchanges[0].nodes[0]).timer[0] < 0.05
-    winner = won.node(election.win.node)
-    assert winner.condition is NodeCondition.LEADER
-    counted, late = (set(re.findall(r"n\d", part)) for part in win.text.split(";"))
-    assert (winner.votes, winner.late_votes) == (counted, late)
-    assert won.quorum.health is QuorumHealth.MAY_FAIL
-    labels = {node.name: label for node in won.nodes if (label := build_card(node, won).link_label)}
-    assert labels == dict.fromkeys(counted - {winner.name}, f"voted for {winner.name}")
-    before_win = timeline.state_at(win.moment - 1e-5)[0].snapshot(win.moment)
-    assert build_card(before_win.node(winner.name), before_win).note == ("votes sent", "")
 
 
 @simulated
