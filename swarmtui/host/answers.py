@@ -46,10 +46,14 @@ class HostForAnswers(Protocol):
 
 
 class CallHandlers:
-    """Dispatches each incoming call to the part of the host that handles it."""
+    """Dispatches each call of one connection to the part of the host that handles it."""
 
     def __init__(self, host: HostForAnswers) -> None:
         self._host = host
+
+    def close(self) -> None:
+        """End what lasts only as long as the connection."""
+        self._host.power.release_pace(self)
 
     def answer(self, call: Call, identity: Identity) -> Coroutine[Any, Any, Answer] | AsyncIterator[Answer]:
         """Return a coroutine for a call with one response, or an iterator for a stream. Raises CallRejected."""
@@ -76,9 +80,7 @@ class CallHandlers:
             case host_calls.SetTraffic():
                 return self._run_operation(lambda: power.set_traffic(call))
             case host_calls.SetPace():
-                return self._run_operation(lambda: power.set_pace(call))
-            case host_calls.HoldPace():
-                return self._renew_slow_motion(call)
+                return self._run_operation(lambda: power.set_pace(call, self))
             case host_calls.Heal():
                 return self._run_operation(lambda: power.heal(call))
             case host_calls.Undo():
@@ -121,11 +123,6 @@ class CallHandlers:
             summary = error.problem if isinstance(error, PowerRefused) else str(error)
             return Done(refused=str(error), summary=summary)
         return answer if isinstance(answer, Done) else Done(text=answer)
-
-    async def _renew_slow_motion(self, call: host_calls.HoldPace) -> Done:
-        if self._host.power.renew_slow_motion(call.holder):
-            return Done()
-        return Done(refused="slow motion has already ended")
 
     async def _drain(self, node_id: str, task_id: str) -> Done:
         if self._host.is_shutting_down:  # `down` does not wait for clients

@@ -11,7 +11,7 @@ host: if its process is suspended, the cluster carries on without elections or r
 
 import os
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
 from time import time as wall_time
@@ -369,10 +369,9 @@ class Host:
             )
 
     async def _serve(self, *, task_status: trio.TaskStatus[str] = trio.TASK_STATUS_IGNORED) -> None:
-        answers = CallHandlers(self)
-
         async def handle_connection(connection: Connection) -> None:
-            await answer_calls(connection, answers.answer, on_refused=self._on_refused)
+            with closing(CallHandlers(self)) as answers:
+                await answer_calls(connection, answers.answer, on_refused=self._on_refused)
 
         await serve(
             "127.0.0.1:0",

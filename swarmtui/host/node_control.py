@@ -89,7 +89,8 @@ class NodeControl:
         self._changed = Notifier()
         # The link faults and slow motion that each node is known to have, by node ID.
         self._confirmed = dict.fromkeys(self._ids.values(), SetLinkFaults(()))
-        self._pacing = Pacing(self._push_pace, lambda: self.end_slow_motion("the command that requested it has exited"))
+        self._pacing = Pacing(self._push_pace)
+        self._pace_holder: object | None = None  # the client whose disconnection ends slow motion
         self.supervisors = {node.name: make_supervisor(node, self.startup_faults) for node in manifest.nodes}
 
     # ---------------------------------------------------------------------------------------------------------- queries
@@ -244,16 +245,16 @@ class NodeControl:
             self._set_table(self._table.without(done.fault_id), "a reset happens only once")
         return done
 
-    async def set_pace(self, call: host_calls.SetPace) -> str:
-        """Start, change or end slow motion. Raises InvalidFault."""
+    async def set_pace(self, call: host_calls.SetPace, client: object) -> str:
+        """Start, change or end slow motion. `client` stands for the call's connection. Raises InvalidFault."""
         pace = step_pace(self._table.pace if call.factor is None else call.factor, call.steps)
         for_s = call.for_s
-        # Slow motion that would not end with its command gets a default time limit, unless it stops the timers.
-        if for_s is None and not (call.holder or call.stop):
+        # Slow motion that would not end with its connection gets a default time limit, unless it stops the timers.
+        if for_s is None and not (call.hold or call.stop):
             for_s = PACE_LIMIT_S
         now = self._now()
         self._set_table(self._table.with_pace(pace, now, for_s, stop=call.stop))
-        self._pacing.set_holder(call.holder if pace > 1 else "")
+        self._pace_holder = client if call.hold else None
         await self._pacing.wait_for_target_pace()
         if pace == 1:
             return "pace 1: full speed"
@@ -262,8 +263,11 @@ class NodeControl:
             return f"pace stop: timers stand still{limit}, and messages still arrive; pace 1 ends it"
         return f"pace {pace:g}: timers and delays take {pace:g} times as long{limit}; pace 1 ends it"
 
-    def renew_slow_motion(self, holder: str) -> bool:
-        return self._pacing.renew(holder)
+    def release_pace(self, client: object) -> None:
+        """End the slow motion that this client holds, unless another has set the pace since."""
+        if client is self._pace_holder:
+            self._pace_holder = None
+            self.end_slow_motion("the client that set it has disconnected")
 
     def end_slow_motion(self, why: str) -> None:
         self._set_table(self._table.without_slow_motion(), why)

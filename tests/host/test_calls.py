@@ -9,7 +9,7 @@ import trio
 
 from swarmtui.datadir.host_info import running_host
 from swarmtui.objects.events import Event
-from swarmtui.wire.host_calls import CutLinks, GetHost, Heal, PowerNode, SetLink, Undo
+from swarmtui.wire.host_calls import CutLinks, GetHost, Heal, PowerNode, SetLink, SetPace, Undo
 from swarmtui.wire.node_calls import GetStatus, Observe
 from swarmtui.wire.rpc import CallRefused
 from tests.host.helpers import Machine, alive, stopped
@@ -85,6 +85,31 @@ async def test_a_power_fault_ends_at_its_time_limit(shared: Machine) -> None:
     await shared.command(PowerNode("n2", "pause", for_s=0.3))
     await shared.until_power("running", "n1", "n2")
     await until(lambda: "healed kill n1: time is up" in shared.layout.host_log.read_text(), "it is an event")
+
+
+async def fault_texts(machine: Machine) -> list[str]:
+    return [fault.text for fault in (await machine.report()).faults]
+
+
+async def test_a_held_pace_has_no_time_limit_and_ends_with_its_connection(shared: Machine) -> None:
+    await shared.heal_all()
+    async with shared.calling() as console:
+        await console.call(SetPace(10, hold=True), PATIENCE_S)
+        assert [(fault.text, fault.until) for fault in (await shared.report()).faults] == [("pace 10", None)]
+    ending = "pace 10: the client that set it has disconnected"
+    await until(lambda: ending in shared.layout.host_log.read_text(), "the end of slow motion")
+    assert await fault_texts(shared) == []
+
+
+@pytest.mark.parametrize("hold", [False, True])
+async def test_a_closed_connection_does_not_end_a_pace_that_another_has_set_since(shared: Machine, hold: bool) -> None:
+    await shared.heal_all()
+    async with shared.calling() as second:
+        async with shared.calling() as first:
+            await first.call(SetPace(20, hold=True), PATIENCE_S)
+            await second.call(SetPace(20, hold=hold), PATIENCE_S)
+        assert await fault_texts(shared) == ["pace 20"]
+        await shared.heal_all()
 
 
 async def test_restart_gives_the_node_a_new_process(shared: Machine) -> None:

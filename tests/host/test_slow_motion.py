@@ -1,4 +1,4 @@
-"""Slow motion: the stretched clock, the order in which the pace changes, and its expiry."""
+"""Slow motion: the stretched clock, and the order in which the pace changes."""
 
 import math
 
@@ -88,25 +88,20 @@ async def test_a_wait_follows_the_pace_and_is_never_shorter_than_real_time(autoj
     assert (trio.current_time(), clock.now()) == (real_s, 4)
 
 
-async def test_slow_motion_ends_a_second_after_the_last_renewal_even_if_a_node_is_silent(autojump_clock, nursery):
+async def test_the_pace_changes_in_steps_even_if_a_node_is_silent(autojump_clock, nursery):
     told = []
 
     async def tell():
         told.append((pacing.stretch, round(trio.current_time(), 1)))
         await trio.sleep_forever()
 
-    pacing = Pacing(tell, lambda: pacing.set_target(1))
+    pacing = Pacing(tell)
     nursery.start_soon(pacing.run)
     pacing.set_target(20)
-    pacing.set_holder("console")
-    for _ in range(10):
-        await trio.sleep(0.5)
-        assert pacing.renew("console")
-    await trio.sleep(0.5)
-    assert not pacing.renew("another")
-    await trio.sleep(10)
-    assert told == [(Stretch(20, 1), 0), (Stretch(20, 20), 0.4), (Stretch(20, 1), 6), (Stretch(), 6.4)]
-    assert not pacing.renew("console")
+    await pacing.wait_for_target_pace()
+    pacing.set_target(1)
+    await pacing.wait_for_target_pace()
+    assert told == [(Stretch(20, 1), 0), (Stretch(20, 20), 0.4), (Stretch(20, 1), 0.8), (Stretch(), 1.2)]
 
 
 @pytest.mark.parametrize(("age_ms", "real_s"), [(0, 0), (10, 1), (320, 2.3), (1520, 5.3)])

@@ -9,8 +9,7 @@ import attrs
 
 PACE_MAX = 100
 PACE_STEPS = (1, 2, 5, 10, 20, 50, PACE_MAX)  # the paces that `slower` and `faster` step through
-PACE_LIMIT_S = 600.0  # default duration of slow motion, unless a client keeps renewing it
-HOLD_S = 1.0  # Slow motion that a client renews ends this long after the last renewal.
+PACE_LIMIT_S = 600.0  # default duration of slow motion, unless it ends with a client's connection
 TRANSIT_SHARE = 0.1  # a Raft message's assumed latency, as a share of the election timeout
 TRANSIT_MAX_S = 0.8  # clients renew their locks in real time, and two round trips must fit into the 4 s for that
 # While the timers are stopped, lessons and the console wait for the messages to arrive.
