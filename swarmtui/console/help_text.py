@@ -15,6 +15,7 @@ from swarmtui.console.keys.table import (
     SERVICE_KEYS,
     TEXT_KEYS,
     TIME_KEYS,
+    TIMEOUT_KEY,
     VIEW_KEYS,
     WRITE_KEY,
     Key,
@@ -156,7 +157,8 @@ def help_lines(
         ]
     else:
         add_section(
-            "CHANGE the selection in the pane with the highlighted title", key_help_rows((*CHANGE_KEYS, ROLE_KEY))
+            "CHANGE the selection in the pane with the highlighted title",
+            key_help_rows((*CHANGE_KEYS, ROLE_KEY, TIMEOUT_KEY)),
         )
         if shows_raft_layout:
             add_section("WRITE", key_help_rows([WRITE_KEY]))

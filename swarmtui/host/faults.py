@@ -287,6 +287,10 @@ class FaultTable:
         remaining = (fault for fault in self.faults if fault.kind is not FaultKind.PACE)
         return attrs.evolve(self, faults=tuple(remaining))
 
+    def with_only_slow_motion(self) -> FaultTable:
+        remaining = (fault for fault in self.faults if fault.kind is FaultKind.PACE)
+        return attrs.evolve(self, faults=tuple(remaining))
+
     def without_power_faults(self) -> FaultTable:
         """Remove kills, pauses, stops and slow motion, as `up` does. Link faults remain."""
         remaining = (fault for fault in self.without_slow_motion().faults if not traits_of(fault.kind).is_power)

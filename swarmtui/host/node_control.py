@@ -281,7 +281,7 @@ class NodeControl:
         names = list(self.supervisors) if is_all else [self._find_supervisor(name).node.name for name in call.nodes]
         down = [name for name in names if self.supervisors[name].power in DOWN_WITHOUT_FAULT]
         if is_all:
-            healed = self._table.heal()
+            healed = self._table.with_only_slow_motion() if call.keeps_pace else self._table.heal()
         elif names:
             healed = self._table.heal(names)
         else:

@@ -177,7 +177,7 @@ def _default_closing(lesson: Lesson) -> str:
     invitation = "Page Down begins the next. Or experiment first" if lesson.next_name else "Now experiment"
     return (
         f"That was the {lesson.noun}. {invitation}: ← and → select a node, K kills it, X cuts the "
-        "network and H repairs everything. q quits and deletes this cluster."
+        "network and H repairs both. q quits and deletes this cluster."
     )
 
 

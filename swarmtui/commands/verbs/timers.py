@@ -73,9 +73,9 @@ COMMANDS: tuple[Command, ...] = (
         name=("pace",),
         summary="Run all nodes in slow motion",
         detail=f"Multiplies timers and delays by FACTOR: 1 (full speed) to {PACE_MAX}, `slower` or `faster`. Without "
-        "FACTOR, shows the current pace. Slow motion counts as a fault, so undo and heal end it. It lasts 10 "
-        "minutes of real time unless --for is given; if set in the console, it lasts until you quit. `pace stop` "
-        "stops all timers until the pace is changed again; messages still arrive.",
+        "FACTOR, shows the current pace. Slow motion counts as a fault, so undo and heal end it, but the console's "
+        "key H does not. It lasts 10 minutes of real time unless --for is given; if set in the console, it lasts "
+        "until you quit. `pace stop` stops all timers until the pace is changed again; messages still arrive.",
         parameters=(FOR, FACTOR),
         run=run_pace,
         risk=Risk.FAULT,

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from swarmtui.console.actions.colour_keys import ColourKeys
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
-from swarmtui.console.keys.commands import Invocation, KeyTarget, NotApplicable, invocation_for
+from swarmtui.console.keys.commands import Invocation, KeyTarget, NotApplicable, invocation_for, slow_motion_advice
 from swarmtui.console.modals.partition import Partition, Split
 from swarmtui.console.model.slow_motion import slow_motion_factor
 from swarmtui.objects.faults.slow_motion import step_pace
@@ -40,11 +40,20 @@ class ChangeKeys:
         if isinstance(invocation, NotApplicable):
             self._app.notify(invocation.reason or self._screen.why_no_target)
             return
+        if action == "heal":
+            self._dispatcher.submit(invocation, on_success=self._mention_stopped_timers)
+            return
         self._dispatcher.submit(invocation)
         is_followed = target == self._screen.output_view.target
         task = self._state.live_snapshot().task(target.id) if target is not None and is_followed else None
         if action == "restart" and task is not None:  # a new task will replace this one, so follow the service
             open_output(KeyTarget("service", task.service))
+
+    def _mention_stopped_timers(self) -> None:
+        """Without heartbeats nothing is repaired, so healing would seem to have failed."""
+        snapshot = self._state.live_snapshot()
+        if snapshot.are_timers_stopped:
+            self._app.notify(slow_motion_advice(snapshot, self._hint))
 
     def open_partition_dialog(self) -> None:
         if self._dispatcher.refuse_if_read_only("partition"):
@@ -54,7 +63,9 @@ class ChangeKeys:
             self._app.notify(self._screen.why_no_target)
             return
 
-        self._app.push_screen(Partition(self._state.live_snapshot(), target), self._submit_split)
+        # An exercise asks no questions, because they would give its answer away. So would this dialog's predictions.
+        dialog = Partition(self._state.live_snapshot(), target, predicts=self._dispatcher.asks_first)
+        self._app.push_screen(dialog, self._submit_split)
 
     def _submit_split(self, split: Split | None) -> None:
         if split is None:

@@ -1,7 +1,7 @@
 """Runs the user's commands, from a key or typed: asks for confirmation if needed, echoes it and shows the result."""
 
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import NamedTuple
@@ -88,18 +88,25 @@ class CommandDispatcher:
         self._app = context.app
         self._state = context.state
         self._order = CommandOrder()
-        self._asks_first = asks_first  # whether a risky command needs confirmation
+        self.asks_first = asks_first  # whether a risky command needs confirmation
         self.up_arguments: tuple[str, ...] = ()  # the project arguments of the `up` that opened the console
 
-    def submit(self, invocation: Invocation, *, typed: bool = False) -> None:
+    def submit(
+        self, invocation: Invocation, *, typed: bool = False, on_success: Callable[[], None] = lambda: None
+    ) -> None:
         """Run the command in a background worker: confirm it if necessary, echo it, run it and show the result.
 
         `typed` means that the command comes from the `:` line rather than from a key.
         """
+
+        async def run() -> None:
+            if await self.run_and_wait(invocation, typed=typed):
+                on_success()
+
         # A second key press while the command runs is ignored, but nobody types a command twice by accident.
         if typed or invocation not in self._state.pending_commands:
             self._state.pending_commands.add(invocation)
-            self._app.run_worker(self.run_and_wait(invocation, typed=typed), group="commands", exit_on_error=False)
+            self._app.run_worker(run(), group="commands", exit_on_error=False)
 
     def writes_key(self, words: Sequence[str]) -> bool:
         return bool(writes_of(self._parse_typed(words).words))
@@ -200,7 +207,7 @@ class CommandDispatcher:
     async def catch_up_for(self, invocation: Invocation) -> None:
         """Learn what the earlier commands have just done, if that can decide whether this one needs confirmation."""
         prediction = predict(invocation, self._state.model, self._state.live_snapshot())
-        if self._asks_first and prediction is not None and prediction.may_ask:
+        if self.asks_first and prediction is not None and prediction.may_ask:
             await self._state.backend.catch_up()
 
     def _would_wait_for_leader(self, invocation: Invocation) -> bool:
@@ -265,7 +272,7 @@ class CommandDispatcher:
         if self.refuse_if_read_only(prediction.command.words):
             return False
         answered = None
-        while self._asks_first:
+        while self.asks_first:
             question = self._question(invocation, typed)
             if question is None or question == answered:
                 break

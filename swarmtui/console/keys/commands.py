@@ -24,6 +24,12 @@ lazy from swarmtui.commands.framework.effects import PredictedEffect
 SHORT_FORMS = ("scale", "rollback")  # `service` subcommands that can be typed without `service`
 PARTITION_SEPARATOR = "/"
 LAST_REPLICAS_LISTED_MAX = 4  # services named in a question, so that the dialog fits on the screen
+ROLES_WITHOUT_TIMER = {
+    NodeCondition.LEADER: "leader",
+    NodeCondition.DOUBTED: "leader",
+    NodeCondition.LEARNER: "learner",
+    NodeCondition.WORKER: "worker",
+}
 
 
 @attrs.frozen
@@ -77,9 +83,7 @@ def invocation_for(
 ) -> Invocation | NotApplicable:
     """Return the command that a key such as K or R runs, given the target's current state."""
     if action in ("undo", "heal"):
-        if snapshot.can_heal or not snapshot.host_responds:
-            return Invocation((action,))
-        return NotApplicable(_describe_remaining_faults(snapshot) or "no faults to heal")
+        return _healing_invocation(action, snapshot, hint)
     if target is None:
         return NotApplicable("")
     argument = target_argument(target, snapshot)
@@ -96,6 +100,8 @@ def invocation_for(
         return NotApplicable("only a node can be drained")
     if action == "role":
         return NotApplicable("only a node can be promoted or demoted")
+    if action == "timeout":
+        return NotApplicable("only a manager has an election timer: select a follower")
     if action == "pause" and is_paused_alone(target, snapshot):
         return Invocation(("resume", argument))
     service = snapshot.service(target.name) if target.kind == "service" else None
@@ -107,9 +113,28 @@ def invocation_for(
     return Invocation((action, argument))
 
 
-def _describe_remaining_faults(snapshot: ClusterSnapshot) -> str:
-    """Name the paused tasks and the killed services, which `heal` leaves as they are."""
+def _healing_invocation(action: str, snapshot: ClusterSnapshot, hint: KeyHints) -> Invocation | NotApplicable:
+    may_have_faults = snapshot.can_heal or not snapshot.host_responds
+    if action == "heal" and may_have_faults:
+        # The option is there at full speed too, because the snapshot may not show a pace that was just set.
+        return Invocation(("heal", "--keep-pace"))
+    if action == "undo" and (may_have_faults or snapshot.is_in_slow_motion):
+        return Invocation(("undo",))
+    return NotApplicable(_describe_remaining_faults(snapshot, hint) or "no faults to heal")
+
+
+def slow_motion_advice(snapshot: ClusterSnapshot, hint: KeyHints) -> str:
+    """Say how to start the stopped timers, or else how to end slow motion."""
+    if snapshot.are_timers_stopped:
+        return "the timers are stopped: " + (hint("pace.faster", "{} starts them") or ":pace 1 starts them")
+    return "slow motion stays on: " + (hint("pace.faster", "press {} until it ends") or ":pace 1 ends it")
+
+
+def _describe_remaining_faults(snapshot: ClusterSnapshot, hint: KeyHints) -> str:
+    """Name the slow motion, the paused tasks and the killed services, which the key that heals leaves as they are."""
     sentences = []
+    if snapshot.is_in_slow_motion:
+        sentences.append(slow_motion_advice(snapshot, hint))
     if paused := paused_tasks(snapshot.faults):
         sentences.append(resume_advice(paused))
     services = [record for record in snapshot.facts.records if isinstance(record, Service)]
@@ -161,6 +186,9 @@ def _node_invocation(action: str, node: NodeRow, argument: str, hint: KeyHints) 
     condition = node.condition
     if action == "role":
         return Invocation(("node", "demote" if node.is_manager else "promote", node.name))
+    if action == "timeout":
+        reason = _why_timer_cannot_expire(node, hint)
+        return NotApplicable(reason) if reason else Invocation(("timeout", argument))
     if action == "drain":
         return Invocation(("activate" if node.availability is not Availability.ACTIVE else "drain", argument))
     if action == "restart":
@@ -175,6 +203,21 @@ def _node_invocation(action: str, node: NodeRow, argument: str, hint: KeyHints) 
     if action == "pause":
         return Invocation(("resume" if condition is NodeCondition.PAUSED else "pause", argument))
     return Invocation((action, argument))
+
+
+def _why_timer_cannot_expire(node: NodeRow, hint: KeyHints) -> str:
+    """Return why `timeout` does not apply to the node, or "" if it does."""
+    condition = node.condition
+    role = ROLES_WITHOUT_TIMER.get(condition) if node.is_manager else "worker"
+    if role:
+        return f"{node.name} is a {role}, so it has no election timer: select a follower"
+    if condition is NodeCondition.EXCLUDED:
+        return f"{node.name} is not running: {node.reason}"
+    if condition.is_dead:
+        return f"{node.name} is not running, so it has no election timer" + hint("target.restart", ": {} starts it")
+    if condition is NodeCondition.PAUSED:
+        return f"{node.name} is paused, so its election timer cannot expire" + hint("target.pause", ": {} resumes it")
+    return ""
 
 
 def parse_sides(words: Sequence[str]) -> tuple[tuple[str, ...], ...]:

@@ -33,6 +33,10 @@ def remedies(snapshot: ClusterSnapshot, target: KeyTarget | None) -> Iterator[Re
         yield from _start_remedy(snapshot, target)
     if snapshot.can_heal:
         yield Remedy("fault.heal", "heal all")
+    if snapshot.are_timers_stopped:
+        yield Remedy("pace.faster", "start timers")
+    elif snapshot.is_in_slow_motion and not snapshot.can_heal:  # a narrow bar needs the room for the selection's keys
+        yield Remedy("pace.faster", "faster")
 
 
 def service_to_roll_back(snapshot: ClusterSnapshot, target: KeyTarget | None) -> ServiceRow | None:

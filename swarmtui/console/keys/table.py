@@ -77,16 +77,19 @@ CHANGE_KEYS: tuple[Key, ...] = (
     ),
 )
 ROLE_KEY = Key("node.role", "M", "M", "submit('role')", "promote", "promote a worker or demote a manager", changes=True)
+TIMEOUT_KEY = Key(
+    "node.timeout", "T", "T", "submit('timeout')", "", "make the manager's election timer expire now", changes=True
+)
 WRITE_KEY = Key("key.write", "W", "W", "write_colour", "write", "write the next colour to the key colour", changes=True)
 HEAL_KEYS: tuple[Key, ...] = (
     Key("fault.undo", "u", "u", "submit('undo')", "undo", "undo the last fault", changes=True),
-    Key("fault.heal", "H", "H", "submit('heal')", "heal all", "heal all faults", changes=True),
+    Key("fault.heal", "H", "H", "submit('heal')", "heal all", "heal all faults, and keep the pace", changes=True),
 )
 PACE_KEYS: tuple[Key, ...] = (
     Key(
         "pace.slower", "minus", "-", "pace(1)", "", "slow motion: timers run 2, 5, 10 … 100 times slower", changes=True
     ),
-    Key("pace.faster", "plus", "+", "pace(-1)", "", "faster, up to full speed", changes=True),
+    Key("pace.faster", "plus", "+", "pace(-1)", "faster", "faster, up to full speed", changes=True),
 )
 SERVICE_KEYS: tuple[Key, ...] = (
     Key(
@@ -214,6 +217,7 @@ MOVES = (
 KEYS: tuple[Key, ...] = (
     *CHANGE_KEYS,
     ROLE_KEY,
+    TIMEOUT_KEY,
     WRITE_KEY,
     *SERVICE_KEYS,
     *OUTPUT_KEYS,
@@ -248,7 +252,7 @@ def unavailable_actions(capabilities: Capabilities) -> frozenset[str]:
     """Return the actions that this kind of cluster does not support. Their keys are hidden and refused."""
     ids: list[str] = []
     if not capabilities.injects_faults:
-        ids += ("target.kill", "target.stop", "target.pause", "node.partition")
+        ids += ("target.kill", "target.stop", "target.pause", "node.partition", "node.timeout")
         ids += ("fault.undo", "fault.heal", "habit.heal", "pace.slower", "pace.faster")
     if not capabilities.shows_raft:
         ids += ("view.why", "view.election", "time.election", "time.change", "pane.raft", "pane.happened")

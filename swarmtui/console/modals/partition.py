@@ -31,7 +31,10 @@ class Split:
 
 
 class Partition(Dialog[Split | None]):
-    """Shows the names in two groups, and space or a click moves one. The result is None on Esc."""
+    """Shows the names in two groups, and space or a click moves one. The result is None on Esc.
+
+    Only if it `predicts` does it say which side can write, and offer a write to a leader that is cut off.
+    """
 
     AUTO_FOCUS: ClassVar[str | None] = ""  # enter always applies, so no button looks selected
     BINDINGS: ClassVar[list[BindingType]] = [
@@ -43,8 +46,9 @@ class Partition(Dialog[Split | None]):
         Binding("escape,n,q", "leave", "leave", show=False, priority=True),
     ]
 
-    def __init__(self, snapshot: ClusterSnapshot, chosen: KeyTarget) -> None:
+    def __init__(self, snapshot: ClusterSnapshot, chosen: KeyTarget, *, predicts: bool) -> None:
         super().__init__()
+        self._predicts = predicts
         self.snapshot = snapshot
         self.kind = chosen.kind
         self.ends = _endpoints(snapshot, chosen.kind)
@@ -68,6 +72,7 @@ class Partition(Dialog[Split | None]):
 
     def on_mount(self) -> None:
         self.app.clear_notifications()  # a notification would cover part of the dialog
+        self.query("#side-one, #side-two").set(display=self._predicts)
         self._update_labels()
 
     @property
@@ -80,9 +85,9 @@ class Partition(Dialog[Split | None]):
 
     @property
     def _cut_off_leader(self) -> str:
-        """The leader, if only the other side could write after the partition. Otherwise ""."""
+        """The leader, if the dialog predicts that only the other side can write afterwards. Otherwise ""."""
         leader = self.snapshot.leadership.name
-        if self.kind != "node" or not leader:
+        if not self._predicts or self.kind != "node" or not leader:
             return ""
         other_side = [name for name in self.names if (name in self.left_side) != (leader in self.left_side)]
         if not other_side or self.snapshot.connectivity.within(other_side).writes is WriteAvailability.STOP:

@@ -25,6 +25,7 @@ from swarmtui.health.managers.connectivity import Connectivity
 from swarmtui.health.managers.quorum import QuorumState
 from swarmtui.health.notes import HealthNote
 from swarmtui.health.problems import Problem
+from swarmtui.objects.faults.fault_kinds import FaultKind
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability
 
@@ -223,8 +224,17 @@ class ClusterSnapshot:
 
     @property
     def can_heal(self) -> bool:
-        """Whether `heal` and `undo` have a fault to end. They leave a paused task paused."""
-        return any(not fault.task for fault in self.faults)
+        """Whether the key that heals has a fault to end. It leaves a paused task paused, and the pace as it is."""
+        return any(not fault.task and fault.kind != FaultKind.PACE for fault in self.faults)
+
+    @property
+    def is_in_slow_motion(self) -> bool:
+        """Whether the timers run slowly or are stopped."""
+        return any(fault.kind == FaultKind.PACE for fault in self.faults)
+
+    @property
+    def are_timers_stopped(self) -> bool:
+        return any(fault.stops_timers for fault in self.faults)
 
     @property
     def managers(self) -> tuple[NodeRow, ...]:

@@ -84,7 +84,7 @@ def test_undo_and_heal_run_only_if_there_is_a_fault(ui) -> None:
         await settle(app, pilot)
         await pilot.press("H")
         await settle(app, pilot)
-        assert cluster.ran[1:] == [("undo",), ("kill", "n2"), ("heal",)]
+        assert cluster.ran[1:] == [("undo",), ("kill", "n2"), ("heal", "--keep-pace")]
 
     ui(scene)
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.teaching.catalogue import find_lesson
+from swarmtui.commands.teaching.catalogue import find_lesson, packaged_lessons
 from swarmtui.console.facts import BarMode, SelectionFacts
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.exercise_keys import exercise_keys, offer_keys
@@ -39,6 +39,19 @@ def test_the_keys_follow_the_solution_and_the_users_bindings(observed):
     assert offered_keys(lesson, view) == ": D N"
     bindings = KeyHints(DEFAULT_HINTS.shown | {"node.drain": "F8", "service.scale": ""})
     assert offered_keys(lesson, view, hints=bindings) == ": F8"
+
+
+def test_no_solution_needs_heal_to_end_slow_motion_because_its_key_does_not():
+    paces_at_heal = {}
+    for name in packaged_lessons():
+        pace = "pace 1"
+        exercises = [step.exercise for step in find_lesson(name, Path()).steps if step.exercise]
+        for line in (line for exercise in exercises for move in exercise.solution for line in move.run):
+            if line.startswith("pace "):
+                pace = line
+            elif line == "heal":
+                paces_at_heal.setdefault(name, []).append(pace)
+    assert paces_at_heal == {"pick-leader": ["pace 1"], "lose-write": ["pace 1"]}
 
 
 def test_the_keys_do_not_reveal_which_fault_the_student_has_to_find(observed):

@@ -100,7 +100,7 @@ def test_the_console_still_responds_after_bursts_of_random_input(ui, seed: int, 
     [
         lambda app: StopOrLeave("demo"),
         lambda app: TextPage("A title", ["a line"]),
-        lambda app: Partition(app.state.live_snapshot(), KeyTarget("node", "n1")),
+        lambda app: Partition(app.state.live_snapshot(), KeyTarget("node", "n1"), predicts=True),
     ],
     ids=["question", "page", "partition"],
 )

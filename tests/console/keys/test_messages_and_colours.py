@@ -78,7 +78,7 @@ def test_the_classic_scene_writes_red_and_then_green(ui):
             await press(app, pilot, *keys)
             await settle(app, pilot)
         commands = [" ".join(words) for words in cluster.ran]
-        assert commands == ["partition n1", "offer n1 colour red", "kv put colour green", "heal"]
+        assert commands == ["partition n1", "offer n1 colour red", "kv put colour green", "heal --keep-pace"]
         assert "unset" in shown(app)
 
     ui(scene)

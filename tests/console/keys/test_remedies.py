@@ -116,7 +116,7 @@ def test_no_key_changes_the_cluster_in_a_window_that_is_too_small(ui):
         await resize(pilot, 60, 16)
         await press(app, pilot, "H")
         await settle(app, pilot)
-        assert cluster.ran == [("heal",)]
+        assert cluster.ran == [("heal", "--keep-pace")]
 
     ui(scene, toasts=True)
 

@@ -160,7 +160,7 @@ class ScriptedCluster(ScriptedNodes):
                     member.side = 0
                     if not member.lives:
                         self.bring_back(member.name)
-                self.faults.clear()
+                self.faults[:] = [fault for fault in self.faults if fault.kind == "pace" and "--keep-pace" in names]
                 self.emit_host_report()
             case "drain" | "activate":
                 (self.drained.update if verb == "drain" else self.drained.difference_update)(names)

@@ -89,7 +89,7 @@ ACTIONS = {
     "service.shell": "open a shell in the task's environment or container, until you or the task exit",
     "service.attach": "type into the program, below its last lines; `ctrl+p ctrl+q` returns",
     "service.browse": "open the service's address in a browser, or copy it if there is none",
-    "fault.heal": "heal all faults; a paused task stays paused until `P`",
+    "fault.heal": "heal all faults; slow motion stays until `+`, and a paused task until `P`",
     "view.full": "toggle full screen; the nodes first show [their messages](#live-messages), then all tasks",
     "view.follow": "toggle following new lines; `↑` also stops, and `end` resumes",
     "view.output": "show the selection's output, merged by time; `:logs web api` shows several services",

@@ -175,7 +175,7 @@ def connection_span(view: View) -> Span | None:
         today = view.now if view.time is None else view.time.live_now
         return f" ‖ HELD {clock_text(view.held_at, today, utc=view.utc)}{behind} ", "held-fill"
     if snapshot.connection is ConnectionState.LIVE:
-        if any(fault.stops_timers for fault in snapshot.faults):
+        if snapshot.are_timers_stopped:
             return " TIMERS STOPPED ", "held-fill"
         return (f" SLOW {snapshot.facts.pace:g}x ", "held-fill") if snapshot.facts.pace > 1 else None
     since = "" if snapshot.connection_since is None else f"since {view.format_time(snapshot.connection_since)} "
