@@ -114,9 +114,9 @@ async def test_a_closed_connection_does_not_end_a_pace_that_another_has_set_sinc
 
 async def test_heal_ends_slow_motion_unless_it_is_to_keep_the_pace(shared: Machine) -> None:
     await shared.heal_all()
-    await shared.command(CutLinks((("n1",), ("n2", "n3"))))
+    await shared.command(CutLinks((("n1", "n2"), ("n3",))))
     await shared.command(SetPace(5))
-    assert await shared.command(Heal(keeps_pace=True)) == "healed: partition n1 / n2 n3"
+    assert await shared.command(Heal(keeps_pace=True)) == "healed: partition n1 n2 / n3"
     assert await shared.command(Heal()) == "healed: pace 5"
 
 
