@@ -23,22 +23,13 @@ class MessageTopic(enum.StrEnum):
 
 @attrs.frozen
 class Messages:
-    """The messages that a page draws. `index` selects the entry.
-
-    `replies` has a (follower, leader) pair for each follower that had told the leader that it stores the entry.
-    """
+    """The messages that a page draws. `index` selects the entry."""
 
     topic: MessageTopic
     index: str = ""
-    replies: tuple[tuple[str, str], ...] = ()
 
     def filled(self, variables: Variables) -> Messages:
-        """Return the messages with the index and the replies that the variables give."""
-        index = fill_placeholders(self.index, variables)
-        managers = sorted(name.removesuffix(".role") for name in variables if name.endswith(".role"))
-        stored = (name for name in managers if LessonCondition(f"{name}.match", ">=", index).holds(variables))
-        replies = tuple((name, variables.get("leader", NONE)) for name in stored)
-        return attrs.evolve(self, index=index, replies=replies)
+        return attrs.evolve(self, index=fill_placeholders(self.index, variables))
 
 
 @attrs.frozen

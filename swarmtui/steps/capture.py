@@ -4,13 +4,14 @@ from collections.abc import Iterable
 
 from swarmtui.raft import messages as raft
 from swarmtui.raft.candidate import Candidate
-from swarmtui.raft.configuration import Configuration
+from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.core import RaftCore
 from swarmtui.raft.effects import Effect, Narrate, Refused, RoleChanged
 from swarmtui.raft.log import Log
 from swarmtui.raft.notes import REFUSALS, Note
 from swarmtui.raft.reasons import Why
 from swarmtui.steps.step import Members, Message, MessageKind, NodeState
+from swarmtui.util.natural_order import natural_sort_key
 
 TERMS_MAX = 12  # how many of a log's last terms a state has
 ENTRY_TERMS_MAX = 4  # how many of a message's entries it has the terms of
@@ -30,11 +31,11 @@ def log_terms(log: Log) -> tuple[tuple[int, int], ...]:
 
 
 def members_of(configuration: Configuration) -> Members:
-    return Members(
-        tuple(member.name for member in configuration.voters),
-        tuple(member.name for member in configuration.outgoing),
-        tuple(member.name for member in configuration.learners),
-    )
+    return Members(_names(configuration.voters), _names(configuration.outgoing), _names(configuration.learners))
+
+
+def _names(members: Iterable[Member]) -> tuple[str, ...]:
+    return tuple(sorted((member.name for member in members), key=natural_sort_key))
 
 
 def state_of(

@@ -84,7 +84,7 @@ def name_indexes(indexes: range) -> str:
 def name_entries(indexes: range, state: NodeState, entries: Entries) -> str:
     """Name these entries of a node's log, with what the first few of them hold: `entry 7 (green)`."""
     known = [entry for index in indexes[:3] if (entry := entry_at(index, state, entries))]
-    texts = [brief_text(entry) for entry in known]
+    texts = [brief_text(entry) for entry in known if entry.key or entry.is_raft or len(indexes) == 1]
     if not texts:
         return name_indexes(indexes)
     if len(texts) < len(indexes):

@@ -1,6 +1,6 @@
-"""Measures what the diagram of the messages costs: `python -m tests.bench.console_messages`.
+"""Measures what the Raft screen costs: `python -m tests.bench.console_messages`.
 
-The real console runs in a 160x48 pty on the demo, at full speed and in slow motion. Rounds with the diagram closed and
+The real console runs in a 160x48 pty on the demo, at full speed and in slow motion. Rounds with the Raft screen closed and
 open alternate. The figures are CPU time, as medians of three rounds.
 """
 
@@ -31,13 +31,13 @@ def measure(project: WatchedProject, groups: dict[str, list[psutil.Process]], se
 def measure_round(project: WatchedProject, groups: dict[str, list[psutil.Process]], seconds: float) -> dict[str, float]:
     closed = measure(project, groups, seconds)
     os.write(project.terminal.main, b"f")
-    project.terminal.until(b"arrived", 10)
+    project.terminal.until(b"heartbeats folded", 10)
     opened = measure(project, groups, seconds)
     os.write(project.terminal.main, ESCAPE)
     return {
         **{f"closed: {name} (% of a core)": share for name, share in closed.items()},
         **{f"open: {name} (% of a core)": share for name, share in opened.items()},
-        "added by the diagram (% of a core)": sum(opened.values()) - sum(closed.values()),
+        "added by the Raft screen (% of a core)": sum(opened.values()) - sum(closed.values()),
     }
 
 

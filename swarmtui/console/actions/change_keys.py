@@ -14,7 +14,7 @@ REPORT_DELAY_S = 2.0  # how long the host may still report the old speed after a
 
 
 class ChangeKeys:
-    """With `opens_messages`, the first slow motion opens the diagram of the messages."""
+    """With `opens_messages`, the first slow motion opens the Raft screen."""
 
     def __init__(
         self, context: KeyContext, dispatcher: CommandDispatcher, colour_keys: ColourKeys, *, opens_messages: bool

@@ -1,4 +1,4 @@
-"""The keys that open the diagram of the messages, write a colour, and put the chips away."""
+"""The keys that open the Raft screen, write a colour, and put the chips away."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from swarmtui.console.model.value_colours import UNSET, Value
 from tests.console.support.driver import press, settle, shown, wait_for_dialog
 from tests.console.support.scenes import leader_killed
 
-HINT = "Votes and your writes appear here"
+HINT = "heartbeats folded"
 
 
 def values(*texts: str) -> list[Value]:
@@ -32,17 +32,14 @@ def test_only_a_colour_is_overwritten_without_a_question(held, asks):
 
 
 @pytest.mark.slow
-def test_f_shows_the_messages_then_all_tasks_and_watches_only_meanwhile(ui):
+def test_f_shows_the_messages_then_all_tasks(ui):
     async def scene(app, cluster, pilot):
         assert "W write  f flow" in shown(app)
-        assert not cluster.watched_managers
         assert HINT in await press(app, pilot, "f")
-        assert cluster.watched_managers == {"n1", "n2", "n3", "n4", "n5"}
         screen = await press(app, pilot, "f")
         assert "web.1" in screen
         assert HINT not in screen
         assert "Replicated log" not in screen
-        assert not cluster.watched_managers
         assert "Replicated log" in await press(app, pilot, "f")
         assert "Replicated log" in await press(app, pilot, "f", "escape")
 

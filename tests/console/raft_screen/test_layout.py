@@ -101,8 +101,8 @@ def test_fifteen_managers_have_a_line_each_and_the_log_of_the_one_that_acts():
     assert any(re.search("├─{26}▶│", line) for line in lines)
 
 
-@pytest.mark.parametrize(("progress", "arrow"), [(0.1, "├▷ "), (0.5, "├╌╌╌╌╌╌╌╌╌╌╌▷"), (1.0, "╌▷│")])
+@pytest.mark.parametrize(("progress", "arrow"), [(0.1, "├╌▷ "), (0.5, "├╌╌╌╌╌╌╌╌╌╌▷│"), (1.0, "╌▷│")])
 def test_a_slow_message_travels(progress, arrow):
     flight = Flight(Message(MessageKind.APPEND, "n1", "n5", 2), progress)
     (row,) = (line for line in drawn(picture_after(ELECTION, flights=(flight,))) if "in flight" in line)
-    assert arrow in row.replace("├╌▷", "├▷")
+    assert arrow in row

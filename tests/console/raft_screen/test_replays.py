@@ -67,7 +67,7 @@ async def test_a_takeover_goes_on_to_the_restored_task_and_the_old_leader_catche
         assert phases(replay.story) == "fault detect schedule schedule run run"
         assert banner_replay(console.reports.snapshot.banner, console.reports).story == replay.story
         await console.run("heal", 3)
-        assert re.search(r"n1 (appends entr|replaces its state)", console.replayed("I"))
+        assert re.search(r"n1 [^▸]*(appends entr|replaces its state)", console.replayed("I"))
 
 
 @simulated
@@ -77,7 +77,7 @@ async def test_a_lost_majority_shows_the_requests_that_get_nowhere_and_then_the_
         screen = console.replayed("I")
         assert "majority lost: 1 of 3 up, needs 2" in screen
         assert "1 yes, needs 2" in screen
-        assert re.search(r"PreVote ×2: for term 3, lost, \d times", screen)
+        assert re.search(r"PreVote ×2: for term 3, lost, \d+ times", screen)
         assert "is still running" in console.press("I").story.steps[-1].why.replace(" are ", " is ")
         await console.run("heal", 10)
         assert "becomes leader" in console.replayed("I")

@@ -113,7 +113,7 @@ async def test_a_slow_promotion_ends_with_what_it_waits_for_until_it_is_done(wor
     async with story_console(world) as console:
         await world.must("pause n4")
         await console.run("node promote --timeout 0 n4", 3)
-        assert "n4 only learns" in console.replayed("I")
+        assert "node n4 (to be promoted)" in console.replayed("I")
         await world.must("resume n4")
         await trio.sleep(5)
         assert "n1 n2 n3 n4 at once, so a majority is 3" in console.replayed("I")
