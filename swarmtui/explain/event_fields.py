@@ -74,7 +74,6 @@ def is_replacement(event: Event, *causes: ReplacementCause) -> bool:
 
 PRE_VOTE_STARTS = (RaftRole.PRE_CANDIDATE, EventName.PRE_VOTE_ASKED_AGAIN)
 PRE_VOTE_ANSWERS = (EventName.PRE_VOTE_GRANTED, EventName.PRE_VOTE_REFUSED)
-GRANTS = (EventName.PRE_VOTE_GRANTED, EventName.VOTE_GRANTED)
 
 
 def election_step(event: Event) -> str:

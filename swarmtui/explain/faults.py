@@ -40,15 +40,6 @@ def is_dropped(source: str, target: str, moment: float, events: Sequence[Event])
     return any(_drops(fault, source, target) for fault in _faults_in_force(events, moment, 0.0))
 
 
-def blocking_fault(source: str, target: str, moment: float, events: Sequence[Event]) -> FaultInForce | None:
-    """Return the oldest fault that halted either node at `moment`, or dropped what `source` sent to `target`."""
-    for fault in _faults_in_force(events, moment, 0.0):
-        halts_either = fault.traits.halts_at_once and not {source, target}.isdisjoint(fault.details.nodes)
-        if halts_either or _drops(fault, source, target):
-            return fault
-    return None
-
-
 def _faults_in_force(events: Sequence[Event], moment: float, report_delay_s: float) -> list[FaultInForce]:
     """Return the faults that had begun and not ended at `moment`. A start may be reported `report_delay_s` late."""
     in_force: dict[int, FaultInForce] = {}

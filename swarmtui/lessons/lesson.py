@@ -5,7 +5,7 @@ import enum
 import attrs
 
 from swarmtui.lessons.answers import is_same_answer
-from swarmtui.lessons.variables import NONE, LessonCondition, Variables, fill_placeholders
+from swarmtui.lessons.variables import LessonCondition, Variables, fill_placeholders
 from swarmtui.project.cluster_file import ClusterFile
 
 PANES = ("nodes", "raft", "services", "tasks", "output", "events")  # in the console's order, numbered from 0

@@ -57,12 +57,6 @@ class EntryContents:
         """The change of a key, if the entry does nothing else."""
         return self.changes[0] if self.is_only_keys and len(self.changes) == 1 else None
 
-    def changes_key(self, key: str) -> bool:
-        return any(change.key == key for change in self.changes)
-
-    def may_change_key(self, key: str) -> bool:
-        return not self.is_complete or self.changes_key(key)
-
 
 class LoggedEntry(NamedTuple):
     """An entry as a manager reported it. `text` is its line in the log. `kind` is "" for a discarded entry."""

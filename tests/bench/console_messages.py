@@ -1,7 +1,7 @@
 """Measures what the Raft screen costs: `python -m tests.bench.console_messages`.
 
-The real console runs in a 160x48 pty on the demo, at full speed and in slow motion. Rounds with the Raft screen closed and
-open alternate. The figures are CPU time, as medians of three rounds.
+The real console runs in a 160x48 pty on the demo, at full speed and in slow motion. Rounds with the Raft screen closed
+and open alternate. The figures are CPU time, as medians of three rounds.
 """
 
 import argparse

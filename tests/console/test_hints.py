@@ -55,7 +55,7 @@ def test_no_hint_is_cut_off(ui, size):
         await run_for(app, cluster, 12)
         if "Too fast" in await press(app, pilot):  # only where it has room
             await check_what_happened_hint("Too fast")
-        assert re.match("PgDn next PgUp back space live[^…]*$", words_in(await press(app, pilot, "i"), main.time_bar))
+        assert re.match("PgDn next PgUp back space live[^…]*$", words_in(await press(app, pilot, "I"), main.time_bar))
 
     ui(scene, size)
 

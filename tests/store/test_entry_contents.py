@@ -22,7 +22,7 @@ def test_a_value_is_never_taken_for_a_part_of_the_line(value):
     entry = logged((Put("a", value.encode()),))
     assert entry.contents.only_change == KeyChange("a", value)
     assert not entry.contents.has_condition
-    assert not entry.contents.may_change_key("b")
+    assert entry.contents.is_complete
     assert entry.proposed == entry.brief == entry.text == f"put a = {value}"
 
 
@@ -44,11 +44,11 @@ def test_a_condition_is_worded_for_a_replay_and_left_out_of_a_brief_text():
     ],
 )
 def test_any_key_may_change_unless_all_changes_are_listed(transactions):
-    assert logged(*transactions).contents.may_change_key("z")
+    assert not logged(*transactions).contents.is_complete
 
 
 def test_an_unreadable_entry_has_no_fields():
-    assert transaction_contents(b"\xff").may_change_key("a")
+    assert not transaction_contents(b"\xff").is_complete
 
 
 @pytest.mark.parametrize(

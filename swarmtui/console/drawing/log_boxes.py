@@ -26,7 +26,6 @@ class EntryState(enum.Enum):
     CONFLICTING = enum.auto()  # another entry is committed at this index, so this one will be overwritten
     MISSING = enum.auto()
     UNKNOWN = enum.auto()  # the node has not reported it
-    UNANSWERED = enum.auto()  # in a replay: the leader has no answer from the node yet
     COMPACTED = enum.auto()  # replaced by a snapshot
 
 

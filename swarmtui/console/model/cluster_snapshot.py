@@ -11,7 +11,6 @@ from swarmtui.console.model.connection_history import ByService
 from swarmtui.console.model.key_values import KeyValues
 from swarmtui.console.model.locks import LocksSeen
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.node_knowledge import VoterReports
 from swarmtui.console.model.observations import SwarmSeen, TaskUsage
 from swarmtui.console.model.role_history import ConditionChanges
 from swarmtui.console.model.services import ServiceRow, TaskRow
@@ -66,7 +65,6 @@ class NodeRow:
     record: Node | None
     stopped_timer_s: float | None = None  # what remains of a stopped timer, in seconds at full speed
     late_votes: frozenset[str] = frozenset()  # for a leader, the votes without which it won; they are not in `votes`
-    voters_as_leader: VoterReports = ()
 
 
 @attrs.frozen
@@ -90,24 +88,6 @@ class ConnectionState(enum.Enum):
 
 
 @attrs.frozen
-class CaughtUp:
-    """A manager that was away has the leader's entries again. `steps` say how it got them.
-
-    Its log had ended at `last_before` and was committed up to `commit_before`; both are 0 if that is not known. It now
-    has the entries up to `goal`, of which a `snapshot` brought those up to that index.
-    """
-
-    node: str
-    time: float
-    steps: tuple[str, ...]
-    leader: str = ""
-    commit_before: int = 0
-    last_before: int = 0
-    goal: int = 0
-    snapshot: int = 0
-
-
-@attrs.frozen
 class Banner:
     """A row of "What happened": a fault or change, and its consequences.
 
@@ -128,7 +108,6 @@ class Banner:
     paused_service: str = attrs.field(default="", eq=False)  # the service's ID, if it reports a paused update
     failure: str = attrs.field(default="", eq=False)  # the step that says why an update failed, which outranks all
     bad_news: tuple[str, ...] = attrs.field(default=(), eq=False)  # the steps that are left out last for lack of room
-    caught_up: tuple[CaughtUp, ...] = attrs.field(default=(), eq=False)  # if it reports the end of a fault
 
     @property
     def cause(self) -> str:

@@ -35,12 +35,6 @@ class LinkState(enum.Enum):
     REFUSED = enum.auto()  # nothing listens at the node's address
 
 
-VOTER_REPORTS_MAX = 50
-
-VoterReports = tuple[tuple[int, int, tuple[str, ...]], ...]
-"""The term, the last index and the voters' names in each report of a leader, oldest first."""
-
-
 @attrs.define
 class NodeKnowledge:
     """Everything observed about one node. Times come from the console's clock, and None means never."""
@@ -58,7 +52,6 @@ class NodeKnowledge:
     regained_at: Mapping[str, float] = attrs.field(factory=dict)  # when this leader regained contact, by member
     voters: tuple[tuple[str, str], ...] = ()
     voters_as_of: tuple[int, int] = (0, 0)  # the term and last index of the report that listed `voters`
-    voters_as_leader: VoterReports = ()
     leader_since: float | None = None
     pid: int = 0
     power: NodePower | None = None  # the host's latest report on the node's process, which arrived at `power_at`
@@ -96,8 +89,6 @@ class NodeKnowledge:
             self.voters_as_of = (report.term, report.last)
         if report.raft_role == "leader":
             self.leader_since = report.leader_since
-            listed = report.term, report.last, tuple(name for _, name in report.voters)
-            self.voters_as_leader = (*self.voters_as_leader, listed)[-VOTER_REPORTS_MAX:]
         self.apply_mark(
             Mark(
                 node_id=report.node_id,

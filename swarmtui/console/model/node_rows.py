@@ -49,7 +49,6 @@ def _node_row(
         reached=assessment.voters_reached_by(node) if node.is_manager and mark else frozenset(),
         votes=votes,
         late_votes=late_votes,
-        voters_as_leader=node.voters_as_leader,
         electorate=leaderships.voters_in(node.term) if condition is NodeCondition.LEADER else (),
         timer=_timer(node, assessment) if condition.is_responding else None,
         stopped_timer_s=_stopped_timer_s(node, assessment),

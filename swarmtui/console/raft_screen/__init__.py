@@ -8,5 +8,6 @@ The live cluster, recordings, lessons and the lab all show this screen. Each mak
     rows       folds steps into the rows of the sequence diagram, which `messages` draws
     details    the fields of the selected message, and the step's sentence
     cards      the managers' cards and their `variables`, in a large window
+    signs      explains the symbols, for the pages of help
     of_view    makes the picture of a cluster, from the console's view
 """

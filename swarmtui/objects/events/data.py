@@ -127,7 +127,6 @@ class ReasonCode(enum.StrEnum):
     CONTACT_LOST = "contact-lost"
     LIVING_LEADER = "living-leader"
     OLD_TERM = "old-term"
-    VOTED = "voted"
     LOG_BEHIND = "log-behind"
     CONFLICT = "conflict"
 

@@ -18,7 +18,7 @@ async def kill_leader(app, cluster) -> None:
 def test_paging_does_not_select_another_node_but_home_and_end_do(ui):
     async def scene(app, cluster, pilot):
         await kill_leader(app, cluster)
-        await press(app, pilot, "home", "right", "i")
+        await press(app, pilot, "home", "right", "I")
         while app.state.story_player.frame is not None:
             await press(app, pilot, "pagedown")
         for key in ("pagedown", "pageup"):
@@ -36,10 +36,10 @@ def test_a_replay_returns_to_the_held_view_however_it_ends(ui):
         await kill_leader(app, cluster)
         held = await press(app, pilot, "space")
         assert "HELD" in held
-        assert "step 1 of" in await press(app, pilot, "i")
+        assert "step 1 of" in await press(app, pilot, "I")
         assert await press(app, pilot, "escape") == held
-        assert await press(app, pilot, "i", "pagedown", "i", "escape") == held
-        await press(app, pilot, "i")
+        assert await press(app, pilot, "I", "pagedown", "I", "escape") == held
+        await press(app, pilot, "I")
         while app.state.story_player.frame is not None:
             cluster.step(STEP_S + 0.01)
             app.paint()
@@ -48,7 +48,7 @@ def test_a_replay_returns_to_the_held_view_however_it_ends(ui):
     ui(scene)
 
 
-@pytest.mark.parametrize(("key", "keys_shown"), [("i", "PgDn next"), ("space", "space live")])
+@pytest.mark.parametrize(("key", "keys_shown"), [("I", "PgDn next"), ("space", "space live")])
 def test_a_message_does_not_cover_the_keys_of_a_replay_or_a_held_view(ui, key, keys_shown):
     async def scene(app, cluster, pilot):
         await kill_leader(app, cluster)
@@ -62,7 +62,7 @@ def test_a_message_does_not_cover_the_keys_of_a_replay_or_a_held_view(ui, key, k
 def test_the_next_step_closes_a_message_that_covers_its_sentence(ui):
     async def scene(app, cluster, pilot):
         await kill_leader(app, cluster)
-        await press(app, pilot, "i")
+        await press(app, pilot, "I")
         app.notify("a late result")
         await wait_for_text(app, pilot, "a late result")
         assert "a late result" not in await press(app, pilot, "pagedown")

@@ -63,6 +63,4 @@ def test_a_recording_opens_on_the_state_that_the_console_showed(tmp_path, acts) 
     shown = loaded_replay(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().snapshot
     for field in ("now", "quorum", "leadership", "services", "tasks", "faults", "banner"):
         assert getattr(shown, field) == getattr(live, field), field
-    for recorded, node in zip(shown.nodes, live.nodes, strict=True):
-        # A recording has a leader's present voters, but not its earlier reports.
-        assert attrs.evolve(recorded, voters_as_leader=node.voters_as_leader) == node
+    assert shown.nodes == live.nodes

@@ -67,7 +67,8 @@ def test_tab_selects_a_manager_and_a_change_returns_to_the_present(ui):
         await report(app, cluster, ELECTION)
         assert "K kill n3" in await press(app, pilot, "f", "tab", "tab")
         assert "K kill n5" in await press(app, pilot, *["shift+tab"] * 3)
-        await press(app, pilot, "left", "D")
+        assert "this returns to the live view" in await press(app, pilot, "left", "D")
+        await press(app, pilot, "y")
         await settle(app, pilot)
         assert app.state.held_view is None
 

@@ -239,3 +239,11 @@ async def test_a_killed_worker_or_task_has_no_election(world: World):
         assert phases(console.own_story) == "fault detect schedule schedule run run"
         await console.run("kill web.1", 8)
         assert phases(console.own_story) == "fault schedule schedule run run"
+
+
+@simulated
+async def test_a_fault_without_consequences_says_so(world: World):
+    async with story_console(world) as console:
+        await console.run("drain --yes n4", 8)
+        await console.run("pause --yes n4", 1)
+        assert console.press("I").story.steps[-1].text == "no task has moved because of it"

@@ -44,7 +44,7 @@ async def save_votes_in_flight(console: Console, real: RealCluster) -> None:
     await console.until("slow motion", lambda _: "SLOW 20x" in screen_text(console.app))
     await press_write(console, "red")
     await asyncio.to_thread(real.run, "kill", "--yes", "leader")
-    await console.until("the votes", lambda _: "yes to" in screen_text(console.app))
+    await console.until("the votes", lambda _: "RequestVote reply: granted" in screen_text(console.app))
     await asyncio.sleep(VOTES_UNDER_WAY_S)
     screenshot(console.app).save(IMAGES / "tutorial-votes.png", optimize=True)
     await asyncio.to_thread(real.run, "heal")

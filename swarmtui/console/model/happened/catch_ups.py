@@ -3,7 +3,6 @@
 import attrs
 
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
-from swarmtui.console.model.cluster_snapshot import CaughtUp
 from swarmtui.console.model.happened.task_places import first_few
 from swarmtui.explain.event_fields import discarded_entries
 from swarmtui.objects.events import Event
@@ -20,9 +19,7 @@ class ManagerCatchUp:
     """
 
     commit_before: int
-    last_before: int = 0  # the end of its log while it was away
     goal: int = 0
-    leader: str = ""  # the one that it has followed to its goal
     snapshot: int = 0  # the last index of the snapshot that it was sent
     overwritten: tuple[str, ...] = ()  # the texts of its entries that the leader's entries replaced
     reached_at: float | None = None  # when it was first seen at the goal
@@ -86,7 +83,6 @@ class CatchUps:
             mark = assessment.nodes[name].mark
             self.expect(name, mark.commit if mark else 0)
             self._latest[name].goal = 0
-            self._latest[name].last_before = mark.last if mark else 0
         leader = assessment.leader
         if leader is None or leader.mark is None:
             return
@@ -97,8 +93,6 @@ class CatchUps:
                 del self._latest[name]
             elif node.mark is not None and name in assessment.responding_nodes:
                 catch_up.goal = catch_up.goal or leader.mark.commit
-                if catch_up.reached_at is None:
-                    catch_up.leader = leader.name
                 if node.mark.commit >= catch_up.goal:
                     catch_up.record_arrival(assessment.now)
 
@@ -107,24 +101,13 @@ class CatchUps:
         behind = (name for name in assessment.voters if self._unfinished(name) and name in assessment.nodes)
         return [name for name in behind if name not in _absent_nodes(assessment)]
 
-    def ended_since(self, moment: float) -> tuple[CaughtUp, ...]:
-        """Return the managers that have caught up since `moment`, except those that had missed nothing."""
-        ended = []
-        for name, catch_up in sorted(self._latest.items()):
-            if catch_up.done_at is not None and catch_up.done_at >= moment and (steps := catch_up.steps(name)):
-                ended.append(
-                    CaughtUp(
-                        name,
-                        catch_up.done_at,
-                        tuple(steps),
-                        catch_up.leader,
-                        catch_up.commit_before,
-                        catch_up.last_before,
-                        catch_up.goal,
-                        catch_up.snapshot,
-                    )
-                )
-        return tuple(ended)
+    def ended_since(self, moment: float) -> dict[str, list[str]]:
+        """Return how each manager has caught up since `moment`, except those that had missed nothing."""
+        return {
+            name: steps
+            for name, catch_up in sorted(self._latest.items())
+            if catch_up.done_at is not None and catch_up.done_at >= moment and (steps := catch_up.steps(name))
+        }
 
 
 def _absent_nodes(assessment: ClusterAssessment) -> frozenset[str]:

@@ -98,8 +98,7 @@ class RoleChange:
         is_voter = name in assessment.voters
         if is_voter == (self.node.spec.role is NodeRole.MANAGER):
             quorum = f"the quorum is now {assessment.quorum.needed} of {assessment.quorum.voters}"
-            steps_by_node = {manager.node: manager.steps for manager in catch_ups.ended_since(self.began)}
-            steps = [quorum, *steps_by_node.get(name, ())]
+            steps = [quorum, *catch_ups.ended_since(self.began).get(name, ())]
             return _row(
                 heading, steps, self.began, nodes=(name,), is_settled=name not in catch_ups.under_way(assessment)
             )

@@ -150,10 +150,9 @@ class Recovery:
             parts.append(f"{leader} still leads term {term}")
         if self.outage_s is not None:
             parts.append(f"writes stopped for {format_duration(self.outage_s)}")
-        caught_up = catch_ups.ended_since(self.began)
-        for manager in caught_up:
-            nodes.append(manager.node)
-            parts += manager.steps
+        for name, steps in catch_ups.ended_since(self.began).items():
+            nodes.append(name)
+            parts += steps
         health = quorum.health
         if health.stops_writes:
             parts.append("no writes yet")
@@ -172,7 +171,6 @@ class Recovery:
             since=self.began,
             term=self.term_after,
             nodes=tuple(nodes),
-            caught_up=caught_up,
         )
 
     def as_cut_short(self, row: Banner) -> Banner:

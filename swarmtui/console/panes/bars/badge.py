@@ -45,11 +45,6 @@ def updating_service(snapshot: ClusterSnapshot) -> ServiceRow | None:
     return None
 
 
-def quorum_badge(health: QuorumHealth) -> Span:
-    glyph, ink = HEALTH_LOOKS[health]
-    return f" {glyph} {health.value} ", ink
-
-
 def health_badge(snapshot: ClusterSnapshot, *, any_node_responds: bool = True) -> Span:
     """Return the health badge. If no node responds now, the health is unknown, even in a view of the past."""
     if snapshot.connection is ConnectionState.DOWN:
