@@ -8,6 +8,9 @@ import pytest
 from textual.css.model import RuleSet
 from textual.css.stylesheet import Stylesheet
 
+from swarmtui.console.actions import story_choice
+from swarmtui.console.stories.catalogue import Replay
+from swarmtui.console.stories.story import Kind, Phase, Step, Story
 from tests.console.support.observed import Observed
 from tests.console.support.scenes import scripted
 
@@ -63,3 +66,15 @@ def ui() -> Callable[..., Any]:
         asyncio.run(perform())
 
     return run
+
+
+@pytest.fixture
+def scripted_story(monkeypatch):
+    """Make `I` play a story of three steps. The scripted cluster reports too little for a real one."""
+
+    def replay(context, page_entry=0):
+        now = context.state.now()
+        steps = tuple(Step(Phase.FAULT, f"sentence {number}", now - 3 + number) for number in (1, 2, 3))
+        return Replay(story=Story(Kind.FAULT, "n1 killed", steps))
+
+    monkeypatch.setattr(story_choice, "selection_or_last_change", replay)

@@ -27,7 +27,7 @@ def words_in(screen: str, widget) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("size", SIZES)
-def test_no_hint_is_cut_off(ui, size):
+def test_no_hint_is_cut_off(ui, size, scripted_story):
     async def scene(app, cluster, pilot):
         main = app.main_screen
 

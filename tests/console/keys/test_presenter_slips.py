@@ -6,7 +6,7 @@ from swarmtui.console.story_player import STEP_S
 from tests.console.support.driver import press, wait_for_text
 from tests.console.support.scenes import run_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("scripted_story")]
 
 
 async def kill_leader(app, cluster) -> None:
