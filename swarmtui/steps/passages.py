@@ -119,8 +119,8 @@ def _election_start(history: StepHistory, position: int, term: int) -> int:
                 return earlier if history.steps[start].time - step.time < CAUSE_S else start
         elif _term_at_stake(step) == term:
             start = earlier
-        elif _term_at_stake(step) or is_win(history, step):
-            break
+        elif _term_at_stake(step) or (is_win(history, step) and not _has_role(step, Role.LEADER, term)):
+            break  # at an earlier election; a loser may still be a candidate after the win
     return start
 
 
