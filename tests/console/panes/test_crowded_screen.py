@@ -124,6 +124,6 @@ def test_changed_nodes_stay_visible_among_many_and_f_shows_all():
         cluster.apply_command("start", "n19")
         await run_for(app, cluster, 2)
         assert {"n1", "n19", "n20"} <= visible(await press(app, pilot))
-        assert len(visible(await press(app, pilot, "f"))) == 21
+        assert len(visible(await press(app, pilot, "f", "f"))) == 21
 
     on_cluster(scene, 9, 12, (160, 48))

@@ -44,7 +44,7 @@ def test_each_manager_has_one_chip_the_key_is_named_once_and_no_task_disappears(
     on_cluster(scene, managers, workers)
 
 
-@pytest.mark.parametrize(("managers", "size", "keys"), [(9, (80, 24), "f"), (3, (80, 16), "2")], ids=["table", "line"])
+@pytest.mark.parametrize(("managers", "size", "keys"), [(9, (80, 24), "ff"), (3, (80, 16), "2")], ids=["table", "line"])
 def test_nodes_without_cards_have_chips_too(managers, size, keys):
     async def scene(app, cluster, pilot):
         await lines_after(app, cluster, pilot)
