@@ -67,14 +67,14 @@ def test_browsers_follow_the_console(cluster, browser, tmp_path):
             terminal.type("E", "exit returns to the console")
             terminal.type("echo private$((6 * 7))\r", "private42")
             terminal.type("exit\r", "SHARED 3")
-            terminal.type("d", "Election for term")
-            assert "private42" not in str(changes_until(stream, "becomes leader"))
+            terminal.type("d", "with 1 of 1 votes")
+            assert "private42" not in str(changes_until(stream, "with 1 of 1 votes"))
 
         terminal.type("\x0f", "HIDDEN")
         wait_for_text("has hidden the screen")
         assert page.inner_text("#screen") == ""
         terminal.type("\x0f", "SHARED")
-        wait_for_text("Election for term")
+        wait_for_text("with 1 of 1 votes")
     page.get_by_text("has stopped sharing").wait_for()
 
 

@@ -32,7 +32,8 @@ def test_the_navigation_has_four_parts():
 
 def test_the_navigation_has_each_page_once():
     docs = ROOT / "docs"
-    assert sorted(pages_in(navigation(INDEX))) == sorted(str(page.relative_to(docs)) for page in docs.rglob("*.md"))
+    pages = [str(page.relative_to(docs)) for page in docs.rglob("*.md")]
+    assert sorted(pages_in(navigation(INDEX))) == sorted([*pages, "../CHANGELOG.md"])
 
 
 def test_linked_source_files_become_pages_also_if_only_another_one_links_to_them(tmp_path):

@@ -28,9 +28,11 @@ ENTRY = re.compile(r"(?:-|\d+\.) \[(.*?)\]\((.*?)\)")
 TABLE_ROW = re.compile(r"^\|.*", re.MULTILINE)
 CODE = re.compile(r"`[^`]*`")
 NOT_SEARCHED = "---\nsearch:\n  exclude: true\n---\n"
+FOR_CONTRIBUTORS = ("architecture.md", "contributing.md")  # a user's search should not lead there
 ASSETS = ("website.css", "website.js")
-GLOSSARY_ROW = re.compile(r"^\| (.*?) \| (.*) \|$", re.MULTILINE)
-GLOSSARY_HEAD = "| Word | Meaning |\n|---|---|\n"
+TERM_ROW = re.compile(r"^\| (.*?) \| (.*) \|$", re.MULTILINE)
+TERM_TABLE_HEAD = re.compile(r"^\|.*\n\|---\|---\|\n", re.MULTILINE)
+PAGES_OF_TERMS = ("glossary.md", "how-do-i.md")
 PUNCTUATION = r"""[\s\-_,:!?=\[\]()\\"`/]+|\.(?!\d)"""
 STOP_WORDS = "a an and are can do does for how i in is it my of on the to what when where why with"
 
@@ -83,9 +85,9 @@ def with_plain_pipes(text: str) -> str:
     return TABLE_ROW.sub(in_row, text)
 
 
-def with_terms_as_headings(glossary: str) -> str:
+def with_terms_as_headings(page: str) -> str:
     """The search ranks headings first, and links only to them."""
-    return GLOSSARY_ROW.sub(r"### \1\n\n\2\n", glossary.replace(GLOSSARY_HEAD, ""))
+    return TERM_ROW.sub(r"### \1\n\n\2\n", TERM_TABLE_HEAD.sub("", page))
 
 
 def search_separator() -> str:
@@ -113,10 +115,11 @@ def source_page(path: Path, root: Path) -> str:
 def content_in_site(path: Path, root: Path) -> bytes:
     if path.suffix in PICTURE_SUFFIXES:
         return path.read_bytes()
-    if path.name == "glossary.md":
+    if path.name in PAGES_OF_TERMS:
         return with_terms_as_headings(with_site_links(path, root)).encode()
     if path.suffix == ".md":
-        return with_plain_pipes(with_site_links(path, root)).encode()
+        header = NOT_SEARCHED if path.name in FOR_CONTRIBUTORS else ""
+        return (header + with_plain_pipes(with_site_links(path, root))).encode()
     return source_page(path, root).encode()
 
 
@@ -143,7 +146,7 @@ def prepare(root: Path, build: Path) -> Path:
         write_if_changed(build / "pages" / name, SETTINGS.with_name(name).read_bytes())
 
     settings = tomllib.loads(SETTINGS.read_text())
-    settings["project"]["nav"] = navigation((root / "docs/README.md").read_text())
+    settings["project"]["nav"] = navigation(with_site_links(root / "docs/README.md", root))
     settings["project"]["plugins"] = {"search": {"separator": search_separator()}}
     settings_file = build / "zensical.toml"
     write_if_changed(settings_file, tomli_w.dumps(settings).encode())

@@ -9,7 +9,7 @@ pytestmark = pytest.mark.cluster
 
 PORT_ALARMS = ("NOT ANSWERING", "nothing is listening")  # each running task of the tour listens
 CLAIMS = {
-    r"(n\d) won the election": ["{0} leads", "{0} won term", "yes to {0}|no-op", "KILLED"],
+    r"(n\d) won the election": ["{0} leads", "leads term|no-op", "KILLED"],
     "n5 still votes": ["drained", r"(?s)\A(?!.*Replicated log)"],
     r"(n\d) still has blue": ["{0}: blue", r"{0} .*!\d+!", "red at {0}: pending", "green at n.: acknowledged"],
     "Red was never": [r"(?s)\A(?!.*!\d+!)", "(n[1-5]: green +){{5}}"],
@@ -24,7 +24,7 @@ def test_the_tour_starts_by_itself_and_continues_by_hand(cluster):
     with on_terminal(cluster, "demo", 80, 24) as terminal:
         terminal.forbidden_texts = PORT_ALARMS
         terminal.type("", "take over")
-        terminal.type("", "put colour=blue: acknowledged", "copies confirmed", "stored", "commit ")
+        terminal.type("", "put colour=blue: acknowledged", "AppendEntries", "success, has", "commits entry")
         terminal.type(" ", "─ A tour ", "PgDn")
         student = Student(terminal, heading="─ A tour ")
         student.checks(CLAIMS)
