@@ -10,6 +10,7 @@ pin_tags                            the tags that keep a cluster's pinned images
 labels                              the labels and names of a cluster's containers, networks and volumes
 networks, named_volumes             finding or creating a project's networks and volumes
 one_writer, database_signs          whether a container may start on data that another one uses
+edit_signs                          whether a mounted file was edited, or written by a program
 anonymous_volumes                   where a container gets one
 adopted_volumes                     keeping the anonymous volumes of 0.5.0
 synced_archive                      the files that `watch` copies into a container

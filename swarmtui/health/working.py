@@ -122,6 +122,14 @@ def describe_removed(poll: HealthPoll) -> str:
     return f"the cluster lacks {join_names(removed)}, which the latest up selected; run: swarmtui up --wait"
 
 
+def describe_failed_build(poll: HealthPoll, *, awaits_all: bool) -> str:
+    """Say that the latest `up` could not build an awaited service, which therefore lacks the edit, or return ""."""
+    name = poll.host.failed_build
+    if name and (awaits_all or any(verdict.service.name == name for verdict in poll.awaited)):
+        return f"the latest up could not build {name}; repair that, and run: swarmtui up --wait"
+    return ""
+
+
 def _recorded_trouble(verdict: ServiceVerdict, poll: HealthPoll) -> Trouble | None:
     """A migration is meant to exit, even if it has inherited the ports or the command of a server."""
     troubles = find_troubles([verdict], poll.host, poll.time)

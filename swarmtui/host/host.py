@@ -278,6 +278,7 @@ class Host:
     def report(self) -> HostReport:
         frozen_task_ids = self._frozen.frozen_task_ids()
         services = self._feed.newest_view.services.values()
+        latest_up = read_given(self.layout.directory).latest_up
         return HostReport(
             name=self.manifest.name,
             cluster_id=self.manifest.id,
@@ -298,7 +299,8 @@ class Host:
             task_ports=self._listeners.task_ports(),
             has_outdated_ports=self._listeners.is_outdated,
             port_notes=self._listeners.notes(frozen_task_ids),
-            selected_services=read_given(self.layout.directory).latest_up.selected_services,
+            selected_services=latest_up.selected_services,
+            failed_build=latest_up.failed_build,
             wrong_connections=self._wrong_servers.report(),
             timed_task_ids=self.task_timers.task_ids,
         )

@@ -4,7 +4,7 @@ import attrs
 import pytest
 
 from swarmtui.health.verdict import judge_service
-from swarmtui.health.working import HealthPoll, judge_working
+from swarmtui.health.working import HealthPoll, describe_failed_build, judge_working
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import (
@@ -149,3 +149,14 @@ def test_a_server_must_not_exit_unless_it_is_a_migration(port, condition, works)
     caller = Service(id="ui", spec=ServiceSpec("ui", depends_on=(Dependency("web", condition),)))
     finding = judge(published(service, port) if port else service, caller, state=TaskState.COMPLETE)
     assert (not finding.reason, not finding.is_final) == (works, works)
+
+
+@pytest.mark.parametrize(
+    ("failed_build", "awaits_all", "fails"),
+    [("", True, False), ("web", True, True), ("web", False, True), ("new", True, True), ("db", False, False)],
+)
+def test_a_failed_build_fails_the_waits_that_include_its_service(failed_build, awaits_all, fails):
+    host = HostReport("shop", "c", 1, (), (), (), (), "/shop", failed_build=failed_build)
+    awaited = [judge_service(web(), [], [NODE])]
+    poll = HealthPoll(awaited=awaited, services=[web(), DB], tasks=[], nodes=[NODE], host=host, time=NOW)
+    assert bool(describe_failed_build(poll, awaits_all=awaits_all)) == fails

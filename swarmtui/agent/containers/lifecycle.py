@@ -173,7 +173,7 @@ class ContainerWorkload:
 
     async def _record_and_start(self) -> None:
         await self._streams.start_recording(self._plan.task.id, self._plan.output)
-        sources = read_sources(self._bind_sources())
+        sources = read_sources(self._bind_sources(), self._plan.task.id)
         await retry_while_engine_down(self._engine, self._on_progress, self._create_and_start)
         write_mounted(TaskDirectory(NodeLayout(self._env.directory).tasks, self._plan.task.id).path, sources)
 

@@ -17,7 +17,15 @@ from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.datadir.markers.watch_states import WatchState, read_watch_states
 from swarmtui.health.stopped_steps import StoppedSteps
 from swarmtui.health.time_limits import seconds_left
-from swarmtui.health.working import Evidence, Finding, HealthPoll, describe_removed, judge_working, tasks_to_check
+from swarmtui.health.working import (
+    Evidence,
+    Finding,
+    HealthPoll,
+    describe_failed_build,
+    describe_removed,
+    judge_working,
+    tasks_to_check,
+)
 from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.health import fails_health_check
 from swarmtui.objects.records import Task
@@ -169,6 +177,8 @@ class _Wait:
 
     def _decide(self, poll: HealthPoll, findings: Sequence[Finding]) -> WorkingOutcome | None:
         request = self._request
+        if failed_build := describe_failed_build(poll, awaits_all=not request.names):
+            return WorkingOutcome((), other_failure=failed_build)
         if final := [finding for finding in findings if finding.is_final]:
             return WorkingOutcome(findings, final)
         if not request.names and (removed := describe_removed(poll)):

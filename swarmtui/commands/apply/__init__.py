@@ -12,6 +12,6 @@ orphans          --remove-orphans, also for `down`
 unapplied        what has changed since the last `up`, for `status --wait`
 notes            what the user is told afterwards
 
-common_data, database_tasks, dropped_mounts, orphan_writers, outdated_processes, reassigned_ports, replaced_mounts and
+changed_mounts, common_data, database_tasks, dropped_mounts, orphan_writers, outdated_processes, reassigned_ports and
 retries find one kind of fact each.
 """

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from swarmtui.commands.apply.changed_mounts import ChangedMount
 from swarmtui.commands.apply.file_specs import find_orphans
 from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest
 from swarmtui.commands.apply.steps import Action, ServiceDecision
@@ -76,6 +77,8 @@ def describe_remaining_differences(
             yield f"{name} has already completed; to run it again: swarmtui start {name}"
         if decision.stored is not None and decision.stored.run_state is RunState.STOPPED:
             yield describe_stopped(name)
+        if request.judges_edits and decision.action is Action.LEAVE:
+            yield from (_describe_unclear_mount(mount) for mount in facts.unclear_mounts if mount.service == name)
     # A seeming orphan may belong to a file that this command has not read.
     if request.reads_all_kept_files and not request.file.ignores_orphans:
         for orphan in find_orphans(facts.tables.services, request.file, request.stack):
@@ -100,3 +103,8 @@ def _describe_state(verdict: ServiceVerdict) -> str:
     if verdict.service.stopped:
         return "is stopped"
     return "has ended" if verdict.has_exited else "keeps running"
+
+
+def _describe_unclear_mount(mount: ChangedMount) -> str:
+    problem = f"{mount.name} has changed, but {mount.service} was not restarted, because a service may have written it"
+    return f"{problem}; if you have edited it, run: swarmtui restart {mount.service}"

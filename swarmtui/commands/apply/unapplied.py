@@ -12,10 +12,10 @@ from pathlib import Path
 
 import attrs
 
+from swarmtui.commands.apply.changed_mounts import find_changed_mounts, mounts_to_apply
 from swarmtui.commands.apply.facts import read_snapshot
 from swarmtui.commands.apply.file_specs import file_digest
 from swarmtui.commands.apply.outdated_processes import find_outdated_processes
-from swarmtui.commands.apply.replaced_mounts import find_replaced_mounts
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.loading.cluster_files import Choice, read_project_files
@@ -132,8 +132,8 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
     readings = read_readings(directory)
     applied_names = {*reading.services for reading in readings}
     outdated = _outdated_processes(context, judged, tables, shell)
-    replaced_mounts = find_replaced_mounts(context, judged.values(), tables.tasks)
-    outdated |= {name: str(mount) for name, mount in replaced_mounts.items()}
+    changed_mounts = mounts_to_apply(find_changed_mounts(context, judged.values(), tables), with_likely_edits=False)
+    outdated |= {name: str(mount) for name, mount in changed_mounts.items()}
     outdated = {name: f"{name} is outdated, because {reason}" for name, reason in outdated.items()}
     changes: dict[str, str] = {}
     commands = []

@@ -22,6 +22,14 @@ class TryLater(CommandFailed):
     is_temporary = True
 
 
+class BuildFailed(CommandFailed):
+    """The image of a service could not be built."""
+
+    def __init__(self, text: str, service: str) -> None:
+        super().__init__(text)
+        self.service = service
+
+
 class OutputLost(CommandFailed):
     """Writing to standard output failed, for example on a full disk. The command itself may have succeeded."""
 

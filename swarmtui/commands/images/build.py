@@ -15,7 +15,7 @@ from typing import IO
 import attrs
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.errors import BuildFailed, CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext, copy_additional_context
 from swarmtui.commands.images.build_inputs import UNKNOWN, digest_inputs
@@ -147,13 +147,13 @@ def with_default_tag(image: str) -> str:
 
 def _require_dockerfiles(builds: Mapping[str, Build], directory: Path) -> None:
     """Raise CommandFailed naming every missing Dockerfile, before any time is spent on building."""
-    missing = []
+    missing = {}
     for name, build in builds.items():
         if not _has_dockerfile(build, directory):
-            missing.append(f"{name} (no {Path(build.context, build.dockerfile or DOCKERFILES[0])})")
+            missing[name] = f"{name} (no {Path(build.context, build.dockerfile or DOCKERFILES[0])})"
     if missing:
         advice = "fix `build`, or run the service as a process with x-swarmtui: {command: …}"
-        raise CommandFailed(f"cannot build {', '.join(missing)}; {advice}")
+        raise BuildFailed(f"cannot build {', '.join(missing.values())}; {advice}", service=next(iter(missing)))
 
 
 def _has_dockerfile(build: Build, directory: Path) -> bool:
@@ -166,7 +166,10 @@ async def build_and_record(
     context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = (), inputs: str = UNKNOWN
 ) -> str:
     """Build the image, record it as this directory's, and return its ID. The caller holds its lock (`building`)."""
-    await build_image(context, name, build, directory, flags)
+    try:
+        await build_image(context, name, build, directory, flags)
+    except CommandFailed as error:
+        raise BuildFailed(str(error), name) from None
     image = await image_id(context.place.environment, build.image)
     record_build(with_default_tag(build.image), image, directory, inputs)
     return image

@@ -8,7 +8,7 @@ from msgspec import Struct, field
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.errors import BuildFailed, CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.loading.file_choice import remember_project_files
 from swarmtui.commands.loading.loaded_project import FormerCluster, LoadedProject
@@ -22,7 +22,7 @@ from swarmtui.commands.resources.secrets import withhold_secret_variables
 from swarmtui.commands.up.plan import DirectoryState, Prepare
 from swarmtui.datadir.cluster_records import prune_records, remember_cluster
 from swarmtui.datadir.markers.for_run import update_run_marker
-from swarmtui.datadir.markers.given.file import change_given
+from swarmtui.datadir.markers.given.file import change_given, set_failed_build
 from swarmtui.datadir.markers.given.record import Given
 from swarmtui.datadir.markers.kept_containers import keep_containers
 from swarmtui.datadir.markers.left_out import record_left_out, set_holds_pending
@@ -75,9 +75,14 @@ async def provide_project_images(
     directory = project.env_file.parent
     # `swarmtui.start` has only its own `build` argument, and nothing like --no-build.
     builds_edits = options.wait and not options.no_build and project.selection is not None
-    file = await provide_images(
-        context, project.file, directory, options, kept_locks=kept_locks, builds_edits=builds_edits
-    )
+    try:
+        file = await provide_images(
+            context, project.file, directory, options, kept_locks=kept_locks, builds_edits=builds_edits
+        )
+    except BuildFailed as error:
+        if project.existing_cluster is not None and not options.for_run:  # its old container may still work
+            set_failed_build(project.directory, error.service)
+        raise
     return project.with_file(file)
 
 

@@ -26,6 +26,7 @@ from swarmtui.commands.watch.file_changes import follow_changes
 from swarmtui.commands.watch.published_state import PublishedState
 from swarmtui.commands.watch.watched_directories import DirectoryFilter
 from swarmtui.commands.watch.watched_files import KnownFiles, WatchedFiles, sort_paths
+from swarmtui.datadir.markers.given.file import read_given, set_failed_build
 from swarmtui.datadir.markers.synced_files import SyncedFiles
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
@@ -222,6 +223,8 @@ async def _rebuild_and_restart(
         old_ids = await reports.before_restart(name)
         service = await restart_service(context, name, new_image_id=image_id)
         is_restarted = True
+        if image_id and read_given(context.cluster.directory).latest_up.failed_build == name:
+            set_failed_build(context.cluster.directory, "")
         if not service.stopped and not service.schedule:
             reports.follow(service, old_ids)
         report.restarted(service)

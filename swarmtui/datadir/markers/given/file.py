@@ -38,6 +38,16 @@ def set_given(directory: Path, **fields: object) -> None:
     change_given(directory, lambda given: attrs.evolve(given, **fields))  # type: ignore[arg-type]
 
 
+def set_failed_build(directory: Path, service: str) -> None:
+    """Record the service that `up` could not build, or "" for none. The next `up` that gets further replaces this."""
+
+    def with_service(given: Given) -> Given:
+        return attrs.evolve(given, latest_up=attrs.evolve(given.latest_up, failed_build=service))
+
+    with suppress(OSError):  # `up` fails in any case
+        change_given(directory, with_service)
+
+
 def finish_upgrade(directory: Path) -> None:
     """Remove the files that the record has replaced. Only a starting host knows that no older one still reads them."""
     with suppress(OSError):

@@ -33,6 +33,7 @@ class LatestUp:
     env_files: tuple[str, ...] = ()  # those that have replaced `.env`
     are_defaults: bool = False  # whether `names` were the default files, which may have changed since
     selected_services: tuple[str, ...] = ()
+    failed_build: str = ""  # the service that a later `up` could not build; that one has recorded nothing else
 
 
 @attrs.frozen

@@ -55,3 +55,40 @@ def test_up_wait_applies_an_edit_of_an_image_or_a_mounted_file_and_nothing_else(
     assert (read("/late"), read("/code")) == ("a file", "first")
     project.run("up", "--wait")
     assert read("/code") == "second"
+
+    (directory / "Dockerfile").write_text("FORM nothing\n")
+    project.run("up", "--wait", expect=1)
+    assert "the latest up could not build web" in project.run("status", "--wait", expect=1).stderr
+    project.run("up", "--wait", "--no-build")
+    project.run("status", "--wait")
+
+
+def test_up_wait_applies_an_edit_in_place_but_not_what_the_container_writes(project: RealCluster) -> None:
+    def read_at_start() -> list[str]:
+        return project.run("exec", "-T", "web", "cat", "/tmp/read").stdout.split()
+
+    directory = project.directory
+    written = ["app.log", "app.sqlite", "items.json"]
+    for name in ("page", "conf.json", "generated.conf", *written):
+        (directory / name).write_text("first\n")
+    mounts = ["./page:/page:ro", *(f"./{name}:/{name}" for name in ("conf.json", "generated.conf", *written))]
+    program = "cat /page /conf.json > /tmp/read; echo more >> /generated.conf; exec sleep 1000"
+    compose(project, {"web": box(program, volumes=mounts)})
+    project.run("up", "--wait")
+
+    project.run("exec", "-T", "web", "sh", "-c", f"cd /; echo more | tee -a {' '.join(written)}")
+    (directory / "page").write_text("first\n")  # saved without a change
+    result = project.run("up", "--wait")
+    assert "restarted" not in result.stdout
+    assert [name for name in written if name in result.stderr] == ["items.json"]
+
+    (directory / "page").write_text("second\n")
+    assert "its mounted page was edited" in project.run("status", "--wait", expect=1).stderr
+    project.run("up", "--wait")
+    assert read_at_start() == ["second", "first"]
+
+    (directory / "conf.json").write_text("third\n")
+    project.run("status", "--wait")
+    assert "restarted" not in project.run("up", "-d").stdout
+    project.run("up", "--wait")
+    assert read_at_start() == ["second", "third"]

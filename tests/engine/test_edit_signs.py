@@ -1,0 +1,54 @@
+"""Whether a change to a mounted file is an edit, or what a program has written."""
+
+import pytest
+
+from swarmtui.engine.edit_signs import Change, ChangedFile, judge_change
+
+READ_ONLY = {"is_writable": False}
+WRITTEN_BY_ANOTHER = {"is_writable": False, "has_writer": True}
+
+
+def judge(*paths: str, **changes: bool) -> Change:
+    facts = {
+        "is_of_project": True,
+        "is_database": False,
+        "is_writable": True,
+        "has_writer": False,
+        "has_changed_since_ready": True,
+    }
+    return judge_change(ChangedFile(paths=paths, **facts | changes))
+
+
+@pytest.mark.parametrize(
+    ("path", "facts", "change"),
+    [
+        ("prices.txt", READ_ONLY, Change.EDIT),
+        ("prices.txt", {**READ_ONLY, "has_changed_since_ready": False}, Change.EDIT),
+        ("prices.txt", WRITTEN_BY_ANOTHER, Change.UNKNOWN),
+        ("nginx.conf", WRITTEN_BY_ANOTHER, Change.EDIT),
+        ("nginx.conf", {"has_changed_since_ready": False}, Change.DATA),
+        ("/etc/resolv.conf", {**READ_ONLY, "is_of_project": False}, Change.DATA),
+        ("app.sqlite", {"is_database": True}, Change.DATA),
+        ("app.sqlite", {**READ_ONLY, "is_database": True}, Change.DATA),
+        ("access.log", READ_ONLY, Change.DATA),
+    ],
+)
+def test_who_can_write_to_the_file_decides_first(path, facts, change):
+    assert judge(path, **facts) is change
+
+
+@pytest.mark.parametrize(
+    ("change", "names"),
+    [
+        (Change.LIKELY_EDIT, "nginx.conf conf.json Caddyfile prometheus.yml .env app.py log.conf log4j.properties"),
+        (Change.UNKNOWN, "db.json acme.json state.yaml settings.db conference.json config.bin out.csv catalog"),
+        (Change.DATA, "app.log error_log config.log app.log.1 log.txt nohup.out"),
+    ],
+)
+def test_the_name_decides_for_a_writable_file(change, names):
+    assert {name: judge(f"/shop/config/{name}") for name in names.split()} == dict.fromkeys(names.split(), change)
+
+
+def test_the_name_in_the_container_counts_too():
+    assert judge("/shop/proxy", "/etc/nginx/nginx.conf") is Change.LIKELY_EDIT
+    assert judge("/shop/settings", "/var/log/app.log") is Change.DATA
