@@ -1,11 +1,10 @@
-"""Deletes a cluster's data. `plan.why_kept` decides which volumes are kept."""
+"""Deletes a cluster's data. `deletion_plan` decides what is kept."""
 
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
-import attrs
-
+from swarmtui.commands.down.deletion_plan import deletes_directory, plan_deletion
 from swarmtui.commands.down.plan import DownTarget, KeepReason, Rules, Volume, why_kept
 from swarmtui.commands.down.volumes import engine_of_volumes, find_volumes
 from swarmtui.commands.framework.command import Context
@@ -16,7 +15,6 @@ from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.output_directory import remove_output, remove_output_left_by
 from swarmtui.datadir.removal import remove_tree
 from swarmtui.datadir.volume_lock import try_lock
-from swarmtui.engine.labels import Owner
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
 
@@ -27,47 +25,24 @@ async def delete_data(
 
     The volumes go first, so that the command can be repeated if it is interrupted.
     """
-    # Whether `.swarmtui/` exists and belongs to the cluster that is being deleted.
-    has_directory = target in (DownTarget.CLUSTER, DownTarget.COPY) or (
-        target is DownTarget.DELETED and _owns(directory, record)
-    )
-    host_guard = _without_host(directory) if has_directory else nullcontext()
-    with host_guard:
+    has_own_remainder = target is DownTarget.DELETED and _owns(directory, record)
+    has_directory = deletes_directory(target, has_own_remainder=has_own_remainder)
+    with _without_host(directory) if has_directory else nullcontext():
         # Look again, because a task may have created a volume while the cluster was stopping.
-        existing_directory = directory if has_directory else None
-        volumes = await find_volumes(context, record, existing_directory, rules)
-        kept_volumes = {}
-        for volume in volumes:
-            if reason := why_kept(volume, rules):
-                kept_volumes[volume] = reason
-        await _remove_from_engines(record, [volume for volume in volumes if volume not in kept_volumes])
-        engines_with_tags: Collection[str] = record.image_engines
-        # The record of a deleted cluster may have been written before the cluster tagged its first image, and so may
-        # not list that engine. All engines that the cluster is known to have used are searched then.
-        if target is not DownTarget.CLUSTER:
-            engines_with_tags = {*record.engines, *record.image_engines}
-        await remove_pin_tags(context, engines_with_tags, record.manifest)
-
-        # The kept volumes that this cluster has created are recorded, so that the next `up` finds them again.
-        own_volumes = {}
-        if target is not DownTarget.ABANDONED:
-            own_volumes = {
-                volume: reason for volume, reason in kept_volumes.items() if volume.owner is Owner.THIS_CLUSTER
-            }
-        kept_record = _record_of_kept(record, own_volumes, target) if own_volumes else None
-        if target is DownTarget.CLUSTER:
+        volumes = await find_volumes(context, record, directory if has_directory else None, rules)
+        deletion = plan_deletion(target, record, volumes, rules)
+        await _remove_from_engines(record, deletion.deleted_volumes)
+        await remove_pin_tags(context, deletion.engines_with_tags, record.manifest)
+        if deletion.removes_own_output:
             remove_output(directory)
         if has_directory:
-            # A remainder stays in `.swarmtui/` if volumes are kept. If they are all those of a `.swarmtui/` that was
-            # moved away, nothing stays, because it would be in the way when the user moves that directory back.
-            remainder = None if all(reason is KeepReason.MOVED for reason in own_volumes.values()) else kept_record
-            context.machine.remove(directory, remainder, [volume.name for volume in own_volumes if not volume.engine])
-        if target is not DownTarget.COPY:  # a copy's ID and output are the original's
+            context.machine.remove(directory, deletion.remainder, deletion.kept_directories)
+        if deletion.forgets_cluster:
             remove_output_left_by(record.directory)
             forget_record(record.manifest.id)
-            if kept_record is not None:
-                save_record(kept_record)
-        return kept_volumes
+            if deletion.kept_record is not None:
+                save_record(deletion.kept_record)
+    return deletion.kept_volumes
 
 
 async def delete_volumes(context: Context, directory: Path, record: ClusterRecord, rules: Rules) -> list[Volume]:
@@ -114,21 +89,3 @@ def _owns(directory: Path, record: ClusterRecord) -> bool:
     """Whether the directory is this deleted cluster's remainder, and not that of a project with another name."""
     remainder = read_remainder(directory) if is_remainder(directory) else None
     return remainder is not None and remainder.manifest.id == record.manifest.id
-
-
-def _record_of_kept(
-    record: ClusterRecord, kept_volumes: Mapping[Volume, KeepReason], target: DownTarget
-) -> ClusterRecord:
-    """Return the record with which a later command finds the kept volumes again."""
-    names = {volume.name for volume in kept_volumes}
-    protected = {volume.name for volume, reason in kept_volumes.items() if reason is KeepReason.PROTECTED}
-    if "" in names:  # an unreachable engine may have any of the recorded volumes
-        names = {*record.adopted}
-        protected = {*protected, *record.kept}
-    return attrs.evolve(
-        record,
-        project=None if target is DownTarget.COPY else record.project,  # no cluster may take over the original's ID
-        engines=tuple(sorted({volume.engine for volume in kept_volumes} - {""})),
-        kept=tuple(sorted(protected)),
-        adopted={name: key for name, key in record.adopted.items() if name in names},
-    )

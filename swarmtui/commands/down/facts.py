@@ -27,7 +27,8 @@ from swarmtui.datadir.user_state import registered_directory
 from swarmtui.objects.records import Service
 from swarmtui.project.file_text import is_yaml
 from swarmtui.project.stated_name import compose_name
-lazy from swarmtui.commands.down.rules import UNKNOWN_FILES, read_rules
+lazy from swarmtui.commands.down.rule_choice import UNKNOWN_FILES
+lazy from swarmtui.commands.down.rules import read_rules
 lazy from swarmtui.commands.down.second_file import without_other_files
 lazy from swarmtui.commands.down.unsaved_state import read_records
 lazy from swarmtui.commands.loading.file_choice import describe_other_default_files

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from swarmtui.agent.task.volumes import used_volumes
 from swarmtui.commands.down.plan import Rules
+from swarmtui.commands.down.rule_choice import InvalidFiles, ValidFiles, choose_rules, deletes_unused_volumes
 from swarmtui.commands.down.volumes import volume_directories
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -28,7 +29,6 @@ from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.procfile import is_procfile
 from swarmtui.project.stated_name import may_hide_name
 
-UNKNOWN_FILES = Rules(protected=None)
 _REQUIRED_VARIABLE = re.compile(r"\$\{(\w+):?\?")
 ANY_VALUE = "65431"  # stands in for an unset variable; it is valid as a text, a name, an image's tag and a port
 
@@ -37,28 +37,28 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
     """Return the rules, and an error in the files that is a reason to refuse the command, or ""."""
     if not (context.place.selector or context.place.project.name):  # else COMPOSE_FILE may be another project's
         selection = files_in_compose(context, selection, cluster)
-    is_full_reset = _is_full_reset(selection, cluster)
+    is_full_reset = deletes_unused_volumes(
+        cluster, selection.files, selection.defaults, starts_with_procfile=_starts_with_procfile(selection)
+    )
+    choice = choose_rules(_read_files(context, selection, cluster), is_full_reset=is_full_reset)
+    if choice.warning:
+        context.out.show(Note(choice.warning))
+    return choice.rules, choice.refusal
+
+
+def _read_files(context: Context, selection: Selection, cluster: Manifest) -> ValidFiles | InvalidFiles | None:
     if not selection.files:
-        rules = Rules(is_full_reset=True) if is_full_reset else UNKNOWN_FILES
-        return rules, ""
+        return None
     try:
-        rules = attrs.evolve(read_file_rules(context, selection, cluster), is_full_reset=is_full_reset)
+        rules = read_file_rules(context, selection, cluster)
     except CommandFailed as error:
-        unknown_rules = Rules(is_full_reset=is_full_reset, protected=None)
-        # Invalid files refuse the command, unless this is a full reset, the user has selected the cluster with
-        # --cluster or -p, or required variables that are unset in this shell may explain the error.
-        may_go_on = is_full_reset or explicit_selector(context) or context.place.project.name
-        if not may_go_on and not _lacks_only_variables(context, selection):
-            return unknown_rules, str(error)
-        context.out.show(Note(str(error)))
-        return unknown_rules, ""  # the cluster must stay deletable, so keep whatever the files might protect
-    if not selection.has_other_defaults:
-        return rules, ""
-    try:
-        default_rules = read_file_rules(context, replace(selection, files=selection.defaults), cluster)
-    except CommandFailed:  # these files are not the command's, so their errors are not either
-        return rules, ""
-    return attrs.evolve(rules, protected=(rules.protected or frozenset()) | (default_rules.protected or set())), ""
+        is_cluster_named = bool(explicit_selector(context) or context.place.project.name)
+        return InvalidFiles(str(error), is_cluster_named, _lacks_only_variables(context, selection))
+    if selection.has_other_defaults:
+        with suppress(CommandFailed):  # these files are not the command's, so their errors are not either
+            default_rules = read_file_rules(context, replace(selection, files=selection.defaults), cluster)
+            return ValidFiles(rules, default_rules.protected or frozenset())
+    return ValidFiles(rules)
 
 
 def read_file_rules(context: Context, selection: Selection, cluster: Manifest) -> Rules:
@@ -119,19 +119,11 @@ def rules_of_services(services: Mapping[str, ServiceSpec], directory: Path) -> R
     )
 
 
-def _is_full_reset(selection: Selection, cluster: Manifest) -> bool:
-    """Whether `down --volumes` also deletes the volumes that the files do not use, as it does outside Compose projects.
-
-    A Procfile beside a Compose file counts as a Compose project, because either may have created the volumes.
-    """
-    if not selection.files:
-        return not cluster.compose_project and not is_yaml(cluster.cluster_file)
-    if not any(is_yaml(path.name) for path in (*selection.files, *selection.defaults)):
-        return True
-    first = selection.files[0]
-    if is_yaml(first.name):
+def _starts_with_procfile(selection: Selection) -> bool:
+    if not selection.files or is_yaml(selection.files[0].name):
         return False
+    first = selection.files[0]
     text = ""
     with suppress(OSError):
         text = decode_text(read_user_file(first))
-    return not is_procfile(FileText(first.name, text))
+    return is_procfile(FileText(first.name, text))

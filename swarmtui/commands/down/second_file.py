@@ -9,7 +9,8 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.down.plan import Rules
-from swarmtui.commands.down.rules import ANY_VALUE, UNKNOWN_FILES, read_file_rules, rules_of_services
+from swarmtui.commands.down.rule_choice import UNKNOWN_FILES
+from swarmtui.commands.down.rules import ANY_VALUE, read_file_rules, rules_of_services
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
