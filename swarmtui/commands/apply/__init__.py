@@ -7,6 +7,7 @@ records          translates a decision to the service's stored fields
 carry_out        performs the steps, and plans again after a conflict
 held_back        the changes that are not applied, because a dependency's port is taken
 restart_order    which services stop before a process restarts for its variables
+possible_writers which orphans and old tasks may still write to data
 file_specs       compares a stored service with the file
 orphans          --remove-orphans, also for `down`
 unapplied        what has changed since the last `up`, for `status --wait`

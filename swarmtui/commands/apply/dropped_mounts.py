@@ -4,9 +4,12 @@ Compose hands such a mount from the old container to the new one. Without that, 
 after an `up` that leaves out the override file with its volume.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from operator import methodcaller
+from typing import Any
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.framework.command import Context
@@ -20,49 +23,70 @@ from swarmtui.project.cluster_file import ClusterFile
 lazy from swarmtui.commands.resources.declared_volumes import ask_engine
 
 
+class DroppedMount(Struct, frozen=True):
+    """A named volume or bind mount that the files no longer have."""
+
+    service: Service
+    mount: Mount
+    new_spec: ContainerSpec
+
+    def gets_anonymous_volume(self, image: Mapping[str, Any] | None) -> bool:
+        """Without an image, every path is assumed to be a `VOLUME`."""
+        return has_anonymous_volume(self.new_spec, image, normalize_target(self.mount.target).__eq__)
+
+
 async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: Iterable[Service]) -> ClusterFile:
-    """Return the file with the dropped mounts that its services keep, and report them.
+    """Return the file with the dropped mounts that its services keep, and report them."""
+    dropped_mounts = find_dropped_mounts(request, stored)
+    images = {}
+    for name in dict.fromkeys(dropped.new_spec.image for dropped in dropped_mounts):
+        images[name] = await ask_engine(context, methodcaller("image", name)) or {}
+    file, notes = keep_dropped_mounts(request, dropped_mounts, images)
+    for note in notes:
+        context.out.show(Note(note))
+    return file
+
+
+def find_dropped_mounts(request: ApplyRequest, stored: Iterable[Service]) -> list[DroppedMount]:
+    """Return the mounts whose place an anonymous volume may take. Only their images need to be looked up."""
+    if request.verb is Verb.DEPLOY:
+        return []
+    found = []
+    for service in stored:
+        spec = request.file.services.get(service.name)
+        renews_volumes = request.recreate.with_volumes and service.name in request.recreate.names
+        if spec is None or renews_volumes or service.file_spec is None or not is_compose_container(spec.task_template):
+            continue
+        for mount in service.file_spec.task_template.container_spec.mounts:
+            dropped = DroppedMount(service, mount, spec.task_template.container_spec)
+            if mount.source and dropped.gets_anonymous_volume(None):
+                found.append(dropped)
+    return found
+
+
+def keep_dropped_mounts(
+    request: ApplyRequest, dropped_mounts: Iterable[DroppedMount], images: Mapping[str, Mapping[str, Any]]
+) -> tuple[ClusterFile, list[str]]:
+    """Return the file with the mounts that stay, and the notes for the user. `images` are inspected ones, by name.
 
     A service keeps such a mount until `down` or `up -V`. As in Compose, `run` keeps none: tests whose files drop a
     volume must not work on its data.
     """
-    if request.verb is Verb.DEPLOY:
-        return request.file
     may_keep = request.was_running and request.verb is Verb.UP
     services = dict(request.file.services)
-    for service in stored:
-        name = service.name
-        if name not in services or (request.recreate.with_volumes and name in request.recreate.names):
+    notes = []
+    for dropped in dropped_mounts:
+        if not dropped.gets_anonymous_volume(images[dropped.new_spec.image]):
             continue
-        if service.file_spec is None or not is_compose_container(services[name].task_template):
-            continue
-        old_spec = service.file_spec.task_template.container_spec
-        new_spec = services[name].task_template.container_spec
-        for mount in await _replaced_by_anonymous_volumes(context, old_spec, new_spec):
+        name = dropped.service.name
+        mount = dropped.mount
+        if may_keep and not dropped.service.left_out:
+            services[name] = _with_mount(services[name], mount)
             place = f"{mount.source} at {mount.target}"
-            if may_keep and not service.left_out:
-                services[name] = _with_mount(services[name], mount)
-                text = f"{name} keeps {place} until `down`, as in Compose, although these files do not mount it"
-            else:
-                text = f"{name} now has an anonymous volume at {mount.target}; its earlier data is in {mount.source}"
-            context.out.show(Note(text))
-    return attrs.evolve(request.file, services=services)
-
-
-async def _replaced_by_anonymous_volumes(
-    context: Context, old_spec: ContainerSpec, new_spec: ContainerSpec
-) -> list[Mount]:
-    """Return the named volumes and bind mounts of `old_spec` at whose paths `new_spec` gets an anonymous volume."""
-
-    def is_replaced(mount: Mount, image: dict[str, object] | None) -> bool:
-        return bool(mount.source) and has_anonymous_volume(new_spec, image, normalize_target(mount.target).__eq__)
-
-    # Without an image, every path is assumed to be a `VOLUME`. The engine is asked only if that leaves a candidate.
-    dropped = [mount for mount in old_spec.mounts if is_replaced(mount, None)]
-    if not dropped:
-        return []
-    image = await ask_engine(context, lambda engine: engine.image(new_spec.image))
-    return [mount for mount in dropped if is_replaced(mount, image or {})]
+            notes.append(f"{name} keeps {place} until `down`, as in Compose, although these files do not mount it")
+        else:
+            notes.append(f"{name} now has an anonymous volume at {mount.target}; its earlier data is in {mount.source}")
+    return attrs.evolve(request.file, services=services), notes
 
 
 def _with_mount(spec: ServiceSpec, mount: Mount) -> ServiceSpec:

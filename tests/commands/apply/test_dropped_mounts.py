@@ -3,8 +3,51 @@
 import attrs
 import pytest
 
+from swarmtui.commands.apply.dropped_mounts import find_dropped_mounts, keep_dropped_mounts
+from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.objects.compose_containers import COMPOSE_LABEL
+from swarmtui.objects.records import Service
+from swarmtui.objects.renewal import Renewal
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec, TaskSpec
+from swarmtui.objects.states import MountType, Runtime
+from swarmtui.project.cluster_file import nodes_only_file
+
+NAMED = Mount(MountType.VOLUME, "a", "/data")
+IMAGES = {"postgres": {"Config": {"Volumes": {"/data": {}}}}}
+
+
+def database(*mounts: Mount) -> ServiceSpec:
+    container = ContainerSpec(image="postgres", mounts=mounts, labels={COMPOSE_LABEL: "true"})
+    return ServiceSpec("db", task_template=TaskSpec(container, runtime=Runtime.CONTAINER))
+
+
+@pytest.mark.parametrize(
+    ("mount", "run_state", "options", "outcome"),
+    [
+        (NAMED, RunState.RUNNING, {}, "keeps"),
+        (NAMED, RunState.STOPPED, {}, "keeps"),
+        (NAMED, RunState.RUNNING, {"recreate": Renewal.of(["db"])}, "keeps"),
+        (NAMED, RunState.RUNNING, {"recreate": Renewal.of(["web"], with_volumes=True)}, "keeps"),
+        (Mount(MountType.BIND, "./data", "/data/"), RunState.RUNNING, {}, "keeps"),
+        (NAMED, RunState.LEFT_OUT, {}, "now has"),
+        (NAMED, RunState.RUNNING, {"was_running": False}, "now has"),
+        (NAMED, RunState.RUNNING, {"verb": Verb.RUN}, "now has"),
+        (NAMED, RunState.RUNNING, {"verb": Verb.DEPLOY}, None),
+        (NAMED, RunState.RUNNING, {"recreate": Renewal.of(["db"], with_volumes=True)}, None),
+        (Mount(MountType.VOLUME, "a", "/cache"), RunState.RUNNING, {}, None),
+        (Mount(MountType.VOLUME, "", "/data"), RunState.RUNNING, {}, None),
+    ],
+)
+def test_only_up_on_a_running_cluster_keeps_a_dropped_mount(mount, run_state, options, outcome):
+    stored = Service(id="db", spec=database(mount), file_spec=database(mount), run_state=run_state)
+    file = attrs.evolve(nodes_only_file("shop", 1, 0), services={"db": database()})
+    request = ApplyRequest(file=file, **{"verb": Verb.UP} | options)
+    file, notes = keep_dropped_mounts(request, find_dropped_mounts(request, [stored]), IMAGES)
+    assert file.services["db"] == (database(mount) if outcome == "keeps" else database())
+    assert [note.startswith(f"db {outcome}") for note in notes] == ([True] if outcome else [])
 
 
 @pytest.fixture

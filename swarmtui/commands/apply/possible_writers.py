@@ -1,0 +1,44 @@
+"""Decides which orphans and old tasks may still write to data, so that `orphan_writers` checks them. It does no I/O."""
+
+from swarmtui.commands.apply.file_specs import find_orphans
+from swarmtui.commands.query.views import TableSnapshot
+from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.file_labels import is_from
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.stacks import stack_of
+from swarmtui.objects.states import TaskState
+from swarmtui.project.cluster_file import ClusterFile
+
+
+def orphans_to_check(file: ClusterFile, stack: str, tables: TableSnapshot) -> list[Service]:
+    """Return the orphans that run, or that the user may start again."""
+    return [orphan for orphan in _orphans_by_id(file, stack, tables).values() if not orphan.left_out]
+
+
+def old_tasks_to_check(file: ClusterFile, stack: str, tables: TableSnapshot) -> list[Task]:
+    """Return the tasks of orphans and of removed services that are not known to have ended."""
+    staying_ids = {service.id for service in tables.services}.difference(_orphans_by_id(file, stack, tables))
+    old_tasks = []
+    for task in tables.tasks:
+        is_old = task.service_id not in staying_ids and task.service_name not in file.services
+        may_run = bool(task.node_id) and not task.status.state.is_terminal
+        if is_old and may_run and stack_of(task.spec.container_spec.labels) == stack:
+            old_tasks.append(task)
+    return old_tasks
+
+
+def may_write(service: Service, tables: TableSnapshot) -> bool:
+    """Whether the service has a task, or will get one without a command."""
+    down_node_ids = down_nodes(tables.nodes)
+    live_tasks = (task for task in tables.tasks if task.service_id == service.id and not task.status.state.is_terminal)
+    has_task = any(task.desired_state <= TaskState.RUNNING or task.node_id not in down_node_ids for task in live_tasks)
+    return has_task or (bool(service.schedule) and not service.stopped)
+
+
+def _orphans_by_id(file: ClusterFile, stack: str, tables: TableSnapshot) -> dict[str, Service]:
+    # To a file outside the project, the project's services are not orphans, since it cannot remove them. But they use
+    # the same volumes, so they are checked too.
+    declared = {*file.services, *file.inactive_services}
+    undeclared = (service for service in tables.services if service.name not in declared)
+    of_project = (service for service in undeclared if is_from(service, stack, ""))
+    return {service.id: service for service in (*find_orphans(tables.services, file, stack), *of_project)}

@@ -1,0 +1,89 @@
+"""Decides whether a posted service's named volume is the cluster's or the engine's. It does no I/O.
+
+Docker's API has no field for `external`. But `docker stack deploy` gives the volumes that a stack owns its prefix and
+its label. Those are the cluster's, as with `swarmtui stack deploy`. Any other name means the engine's volume of that
+name, unless the cluster already has such a volume. That exception exists because up to 0.7.0 every posted volume was
+the cluster's, and a service from then must not lose its data.
+"""
+
+from collections.abc import Sequence
+
+import attrs
+from msgspec import Struct
+
+from swarmtui.engine.named_volumes import is_named_volume
+from swarmtui.objects.specs import Mount
+from swarmtui.objects.stacks import prefix_of, stack_of
+
+
+@attrs.frozen
+class InEngine:
+    """The volumes in the engine that a mount's name could mean.
+
+    `full_name` is the name that the cluster's volume has or would get, and `owner_stack` the stack in its labels. A
+    plain volume has exactly the mount's name.
+    """
+
+    full_name: str
+    has_cluster_volume: bool
+    has_plain_volume: bool
+    owner_stack: str = ""
+
+    def is_ambiguous(self, name: str) -> bool:
+        """Whether the engine has a volume called `name` that is not the cluster's volume for that name."""
+        return self.has_plain_volume and self.full_name != name
+
+
+class VolumeChoice(Struct, frozen=True):
+    is_external: bool = False  # it is the engine's
+    warning: str = ""
+    volume_to_keep: str = ""  # the full name of a volume that `down --volumes` must spare
+
+
+def choose_volume(
+    mount: Mount, stack: str, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
+) -> VolumeChoice:
+    """Decide on a named volume that is not marked as external. The arguments are those of `is_engines_volume`."""
+    is_new = mount not in old_mounts
+    was_external = any(other.external and other.source == mount.source for other in old_mounts)
+    if is_owned_by_stack(mount, stack) and not was_external:
+        if is_new and in_engine is not None and in_engine.is_ambiguous(mount.source):
+            return VolumeChoice(warning=_describe_choice(mount, in_engine))
+        return VolumeChoice()
+    if is_new and is_engines_volume(mount, old_mounts, all_mounts, in_engine):
+        return VolumeChoice(is_external=True)
+    if in_engine is None:
+        warning = f"the engine did not answer, so {mount.source} is a volume of this cluster"
+        return VolumeChoice(warning=warning if is_new else "")
+    suggests_engines = in_engine.has_plain_volume or not mount.source.startswith(prefix_of(stack))
+    if in_engine.full_name == mount.source or not suggests_engines:
+        return VolumeChoice()
+    # The user may believe that the volume is external, and so safe from `down --volumes`.
+    full_name = in_engine.full_name
+    advice = f"to switch, remove the services that use it, copy its data and run: docker volume rm {full_name}"
+    return VolumeChoice(warning=f"{_describe_choice(mount, in_engine)}; {advice}", volume_to_keep=full_name)
+
+
+def is_owned_by_stack(mount: Mount, stack: str) -> bool:
+    labelled_stack = stack_of(mount.engine_options.get("VolumeOptions.Labels", {}))
+    return bool(stack) and labelled_stack == stack and mount.source.startswith(prefix_of(stack))
+
+
+def is_engines_volume(
+    mount: Mount, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
+) -> bool:
+    """Whether a volume that no stack owns is the engine's.
+
+    An earlier choice for the same name stands: first that in `old_mounts`, the service's current mounts, and then that
+    in `all_mounts`, the mounts of all services. Without one, it is the engine's unless the cluster has such a volume.
+    `in_engine` is None if the engine did not answer.
+    """
+    for mounts in (old_mounts, all_mounts):
+        same_volume = [other for other in mounts if is_named_volume(other) and other.source == mount.source]
+        if same_volume:
+            return all(other.external for other in same_volume)
+    return in_engine is not None and not in_engine.has_cluster_volume
+
+
+def _describe_choice(mount: Mount, in_engine: InEngine) -> str:
+    return f"{mount.target} is the cluster's volume {in_engine.full_name}, not the engine's volume {mount.source}"
