@@ -21,6 +21,7 @@ Callers bring the facts, which they get by polling, from event streams or from a
     readiness      which verdicts end the wait of each command (`swarm_deploy`: of a deploy to a Docker swarm)
     working        whether a service works now: the verdict of `up --wait`, `status --wait` and the Python API
     time_limits    how long that verdict waits for a task
+    jobs           whether the wait for a job goes on, and whether the job has failed
     faults         the injected faults that are in force
     problems       all of that as one list, which is empty if the cluster is healthy
     polled_facts   the facts for that list, from a poll

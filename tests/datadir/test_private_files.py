@@ -100,6 +100,20 @@ def test_keys_stay_in_the_project_only_while_the_state_directory_is_not_writable
     assert leaks(layout) == []
 
 
+def test_the_secrets_of_an_old_layout_are_neither_left_in_the_project_nor_moved(tmp_path: Path) -> None:
+    layout = create(tmp_path / "a")
+    task = layout.nodes / "n1/tasks/old"
+    secrets = [task / "secrets/token", task / "task.pem", task / "private/cluster/key"]
+    for path in (*secrets, layout.directory / "piped-env.json"):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(b"an old secret")
+    (task / "status.json").write_bytes(b"its last status")
+    start(layout)
+    files = [path for root in (layout.directory, layout.private) for path in root.rglob("*") if path.is_file()]
+    assert [path for path in files if b"an old secret" in path.read_bytes()] == []
+    assert statuses(layout.private) == {Path("nodes/n1/tasks/old/status.json"): b"its last status"}
+
+
 def test_a_damaged_user_key_is_reported_and_not_replaced(tmp_path: Path) -> None:
     layout = create(tmp_path / "a")
     user_key_path().write_bytes(b"damaged")

@@ -10,7 +10,8 @@ restart_order    which services stop before a process restarts for its variables
 possible_writers which orphans and old tasks may still write to data
 file_specs       compares a stored service with the file
 orphans          --remove-orphans, also for `down`
-unapplied        what has changed since the last `up`, for `status --wait`
+applied          records what `up` has applied (`readings`: reads its files again)
+unapplied        what has changed since, for `status --wait` (`differences`: the rules and the advice)
 notes            what the user is told afterwards
 
 changed_mounts, common_data, database_tasks, dropped_mounts, orphan_writers, outdated_processes, reassigned_ports and

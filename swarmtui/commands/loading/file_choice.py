@@ -17,6 +17,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.typed_command import TypedCommand
+from swarmtui.commands.loading.file_rules import UndoneFiles, files_to_keep, find_undone_files
 from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
 from swarmtui.commands.loading.project import describe_files, load_project, short_path
 from swarmtui.commands.loading.temporary_rules import refuse_project_files
@@ -70,24 +71,25 @@ def refuse_other_files_for_run(context: Context, project: LoadedProject, options
         return
     last = read_given(directory).latest_up
     own = _describe_read_files(source, project.base)
+    undone = find_undone_files(last, own, project.base, project.env_file, names_files=source.selection.is_named)
+    if undone.files or undone.env_files:
+        raise CommandFailed(_describe_undone_files(context, project, undone, options.typed))
+
+
+def _describe_undone_files(context: Context, project: LoadedProject, undone: UndoneFiles, typed: TypedCommand) -> str:
     start = context.place.working_directory
-    last_words = []
-    own_words = []
-    if not source.selection.is_named and not last.are_defaults and last.names and last.names != own.names:
-        last_words += option_words("-f", _paths(last.names, project.base), start)
-        own_words += option_words("-f", source.paths, start)
-    if not own.env_files and _paths(last.env_files, project.base) not in ([], [project.env_file]):
-        last_words += option_words("--env-file", _paths(last.env_files, project.base), start)
+    last_words = [*option_words("-f", undone.files, start), *option_words("--env-file", undone.env_files, start)]
+    own_words = option_words("-f", project.paths, start) if undone.files else []
+    if undone.env_files:
         own_words += option_words("--env-file", [project.env_file if project.env_file.exists() else _NO_FILE], start)
-    if last_words:
-        lines = [
-            f"the latest up had {shlex.join(last_words)}, and this command would change its services without that",
-            f"to use the same files: {options.typed.with_options(last_words)}",
-            f"to use the others: {options.typed.with_options(own_words)}",
-        ]
-        if "-f" in last_words:
-            lines += _compose_file_line(context, _paths(last.names, project.base), project.base)
-        raise CommandFailed("\n".join(lines))
+    lines = [
+        f"the latest up had {shlex.join(last_words)}, and this command would change its services without that",
+        f"to use the same files: {typed.with_options(last_words)}",
+        f"to use the others: {typed.with_options(own_words)}",
+    ]
+    if undone.files:
+        lines += _compose_file_line(context, undone.files, project.base)
+    return "\n".join(lines)
 
 
 def _refuse_other_kept_files(context: Context, project: LoadedProject, typed: TypedCommand) -> None:
@@ -147,10 +149,6 @@ def option_words(flag: str, paths: Sequence[Path], start: Path) -> list[str]:
     return [word for path in paths for word in (flag, short_path(path, start))]
 
 
-def _paths(names: Sequence[str], base: Path) -> list[Path]:
-    return [Path(os.path.normpath(base / name)) for name in names]
-
-
 def _describe_read_files(source: SelectedFiles, base: Path) -> LatestUp:
     env_files = source.resolved.variables.paths(is_compose=is_yaml(source.paths[0].name))
     names = tuple(os.path.relpath(path, base) for path in source.paths)
@@ -194,11 +192,9 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
     texts = {path.name: text for path, text in selection.piped.items()}
     standard_input = texts.pop(PIPED_NAME, "")
     files = KeptFiles(names, standard_input, is_from_run, is_named_by_run, texts)
-    are_defaults = selection.is_named and selection.files == selection.defaults
-    # Only `up` replaces an existing list: if `run` wrote it, if -f names the default files, or if the names are the
-    # same, in which case the text of a piped file may be new.
-    replaces_kept_files = not options.for_run and (kept_files.is_from_run or are_defaults or names == kept_files.names)
-    if files != kept_files and (is_new or replaces_kept_files):
+    names_defaults = selection.is_named and selection.files == selection.defaults
+    files = files_to_keep(kept_files, files, is_new=is_new, for_run=options.for_run, names_defaults=names_defaults)
+    if files != kept_files:
         with suppress(OSError):  # `up` reports a directory that is not writable
             set_given(project.directory, kept_files=files)
 

@@ -5,9 +5,11 @@ from msgspec import Struct
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.ports.evidence import describe_fixed_port
 from swarmtui.commands.ports.moved.choose import fixed_ports
 from swarmtui.commands.ports.problems import PortProblem
-from swarmtui.commands.ports.refusals import Start, describe_fixed_port, find_port_problem
+from swarmtui.commands.ports.refusals import find_port_problem
+from swarmtui.commands.ports.start import Start
 from swarmtui.commands.ports.taken.other_checkouts import describe_shared_ports, find_shared_ports
 lazy from swarmtui.commands.ports.moved.warnings import describe_old_ports
 

@@ -10,7 +10,8 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.moved.option import uses_free_ports
-from swarmtui.commands.ports.refusals import Start, find_port_problem
+from swarmtui.commands.ports.refusals import find_port_problem
+from swarmtui.commands.ports.start import Start
 from swarmtui.commands.ports.taken.other_checkouts import describe_shared_ports, find_shared_ports
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.programs import with_only_main_program

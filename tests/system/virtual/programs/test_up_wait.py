@@ -8,7 +8,7 @@ import trio
 from swarmtui.client.verdict.fresh_checks import CHECKS_AT_ONCE_MAX
 from swarmtui.client.verdict.wait import NEW_SERVER_DELAY_S, RELOADER_DELAY_S
 from tests.system.virtual.programs.edits import CHECKED, OFTEN_CHECKED, Edits
-from tests.system.virtual.projects import compose
+from tests.system.virtual.projects import compose, running
 from tests.system.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
@@ -240,6 +240,11 @@ async def test_a_dependency_that_was_left_out_with_no_deps_is_not_required(world
     compose(world, db={}, web={"depends_on": ["db"]})
     await world.must("up --wait --no-deps web")
     await world.must("status --wait")
+    compose(world, db={}, web={"depends_on": ["db"], "environment": {"EDITED": "yes"}})
+    advice = (await world.run("status --wait")).error.strip().partition("apply that with: swarmtui ")[2]
+    assert advice == "up --wait --no-deps web"
+    await world.must(advice)
+    assert running(world) == ["web"]
 
 
 @simulated

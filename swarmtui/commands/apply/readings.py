@@ -1,0 +1,47 @@
+"""Reads a project's files again, in the way that an earlier command has read them."""
+
+from collections.abc import Mapping
+from pathlib import Path
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.loading.cluster_files import Choice, read_project_files
+from swarmtui.commands.loading.file_rules import absolute_paths
+from swarmtui.commands.selection.files import find_project_files, with_override
+from swarmtui.commands.selection.project import select_files_of
+from swarmtui.commands.selection.resolved import ResolvedProject
+from swarmtui.commands.selection.variables import EnvFiles
+from swarmtui.datadir.markers.given.record import Reading
+from swarmtui.project.cluster_file import ClusterFile
+
+STAND_IN = "swarmtui-withheld-value"  # for the value of a withheld variable
+
+
+def read_again(context: Context, reading: Reading, files: tuple[Path, ...], shell: Mapping[str, str]) -> ClusterFile:
+    """Read these files with the options of the reading. Raises CommandFailed."""
+    base = context.cluster.directory.parent
+    shell = {**shell, **dict.fromkeys(reading.secret_variables, STAND_IN)}
+    variables = EnvFiles(reading.env_files, base, shell, absolute_paths(base, reading.outer_directories))
+    project = ResolvedProject(
+        files, variables, reading.profiles, name=reading.project_name, entered=Path(reading.entered)
+    )
+    choice = Choice(services=reading.named_services, no_deps=reading.no_deps, may_be_empty=True)
+    manifest = context.cluster.manifest
+    return read_project_files(project, choice, manifest.name, existing=manifest)
+
+
+def current_files(context: Context, reading: Reading) -> tuple[Path, ...]:
+    """Return the files that the same command would read now. Raises CommandFailed."""
+    directory = context.cluster.directory
+    files = absolute_paths(directory.parent, reading.files)
+    if not reading.follows_directory or files == select_files_of(context, directory).defaults:
+        return files
+    found = files_of_directory(reading, directory.parent)
+    return found if found[:1] == files[:1] else files
+
+
+def files_of_directory(reading: Reading, base: Path) -> tuple[Path, ...]:
+    """Return the default files for a shell without variables. Raises CommandFailed."""
+    found = find_project_files([base], EnvFiles(reading.env_files, base, shell={}))
+    if found is None:
+        return ()
+    return found.paths if found.is_listed else with_override(found.paths[0])

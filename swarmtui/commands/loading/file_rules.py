@@ -1,0 +1,45 @@
+"""Decides which files a cluster keeps, and which files of the latest `up` a `run` would undo. It does no I/O."""
+
+import os
+from collections.abc import Sequence
+from pathlib import Path
+
+from msgspec import Struct
+
+from swarmtui.datadir.markers.given.record import KeptFiles, LatestUp
+
+
+class UndoneFiles(Struct, frozen=True):
+    """What the latest `up` has named, and a `run` has not."""
+
+    files: Sequence[Path] = ()
+    env_files: Sequence[Path] = ()
+
+
+def files_to_keep(kept: KeptFiles, read: KeptFiles, *, is_new: bool, for_run: bool, names_defaults: bool) -> KeptFiles:
+    """Return the cluster's files after a command that has read `read`. `is_new` says that it has created the cluster.
+
+    Only `up` replaces an existing list: if `run` wrote it, if -f names the default files, or if the names are the same,
+    in which case the text of a piped file may be new.
+    """
+    if is_new:
+        return read
+    if not for_run and (kept.is_from_run or names_defaults or read.names == kept.names):
+        return read
+    return kept
+
+
+def find_undone_files(last: LatestUp, run: LatestUp, base: Path, dot_env: Path, *, names_files: bool) -> UndoneFiles:
+    """Compare what a `run` reads with what the latest `up` has read. What the `run` names itself is on purpose."""
+    files: tuple[Path, ...] = ()
+    if not names_files and not last.are_defaults and last.names != run.names:
+        files = absolute_paths(base, last.names)
+    env_files = absolute_paths(base, last.env_files)
+    if run.env_files or env_files == (dot_env,):
+        env_files = ()
+    return UndoneFiles(files, env_files)
+
+
+def absolute_paths(base: Path, names: Sequence[str]) -> tuple[Path, ...]:
+    """Return the paths for the names in `given.json`. `base` is the directory that holds `.swarmtui/`."""
+    return tuple(Path(os.path.normpath(base / name)) for name in names)

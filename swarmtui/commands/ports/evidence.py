@@ -1,0 +1,132 @@
+"""Decides whether the holder of a port refuses a start, and with which remedy. `refusals` finds the holders."""
+
+from collections.abc import Mapping, Sequence
+
+from msgspec import Struct
+
+from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
+from swarmtui.commands.ports.problems import PortProblem, describe_dependents
+from swarmtui.commands.ports.start import Start
+from swarmtui.commands.ports.taken.by_cluster import (
+    other_cluster_advice,
+)
+from swarmtui.commands.ports.taken.other_checkouts import (
+    OtherCheckout,
+    SharedPort,
+)
+from swarmtui.commands.ports.taken.port import TakenPort
+from swarmtui.health.port_advice import add_variable_advice
+from swarmtui.inspection.port_holder import PortHolder
+from swarmtui.objects.fixed_ports import auto_port_hint
+from swarmtui.objects.specs import PortConfig, ServiceSpec
+from swarmtui.util.prose import join_names
+
+
+class Evidence(Struct, frozen=True):
+    """`service` is the one that is meant, or "" if the file has none for the port."""
+
+    service: str
+    problem: PortProblem
+    may_lack_variables: bool = False  # a `.env` might have led the callers elsewhere
+
+
+def judge_unmovable_port(start: Start, spec: ServiceSpec, port: int, holder: PortHolder) -> Evidence:
+    fixed = describe_fixed_port(spec, port, start.project)
+    return Evidence(spec.name, PortProblem(f"{fixed.cause}, and it is taken by {holder}", fixed.remedy))
+
+
+def describe_fixed_port(spec: ServiceSpec, port: int, project: LoadedProject) -> PortProblem:
+    """Describe a port that a program binds itself. The remedy needs the published number that the file has."""
+    configs = spec.endpoint_spec.ports
+    published = next((config.published_port for config in configs if config.target_port == port), port)
+    changes = project.ports.table.changes if project.ports is not None else ()
+    old = next((change.old for change in changes if change.new == published), published)
+    cause = f"port {port} of {spec.name} cannot move, because the program listens on it itself"
+    return PortProblem(cause, auto_port_hint(PortConfig(old)))
+
+
+def judge_port_of_other_cluster(start: Start, taken: TakenPort) -> Evidence:
+    cause = f"{taken}, and {describe_dependents(taken.service, taken.port, start.callers)}"
+    remedy = other_cluster_advice(taken, start.services[taken.service], is_running=False, typed=start.options.typed)
+    return Evidence(taken.service, PortProblem(cause, remedy), may_lack_variables=True)
+
+
+def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, ServiceSpec]) -> Evidence:
+    """`services` are all of the project's."""
+    declared = declared_ports(services.values()) | {change.old: change.service for change in start.tcp_changes}
+    name = declared.get(shared.port) or shared.holder.bound_by
+    checkout = f"the other checkout in {shared.holder.checkout}"
+    cause = f"{shared.setting} has a port of {checkout}, so {shared.service} would use that checkout's data"
+    then_move = "" if start.moves_ports else f"; then {start.free_ports_advice}"
+    is_chosen_by_program = name in services and shared.port not in declared  # such a port does not move
+    own_ports = [port for port, service in declared.items() if service == name]
+    if is_chosen_by_program and own_ports:
+        remedy = f"have {name} listen on $PORT, and put its port {own_ports[-1]} in {shared.setting}{then_move}"
+    elif is_chosen_by_program or shared.port in fixed_ports(services.values()):
+        remedy = f"in the ports of {name}, {auto_port_hint(PortConfig(shared.port))}{then_move}"
+    elif name in services and start.project.ports is None:
+        remedy = start.free_ports_advice
+    else:
+        remedy = f"change it, or use that server on purpose with: {start.options.run_without_dependencies}"
+    return Evidence(name, PortProblem(cause, remedy))
+
+
+def judge_bound_port(start: Start, taken: TakenPort, *, is_held_by_cluster: bool) -> Evidence:
+    callers = start.callers_by_dependency()[taken.service]
+    cause = f"{taken}, so {join_names(callers)} would use that server"
+    if not is_held_by_cluster:
+        remedy = f"stop it, or use it on purpose with: {_instead_of(taken.service, start)}"
+    elif start.services[taken.service].task_template.is_container:
+        remedy = start.free_ports_advice
+    else:
+        remedy = f"in the ports of {taken.service}, {auto_port_hint(PortConfig(taken.port))}"
+    return Evidence(taken.service, PortProblem(cause, remedy))
+
+
+def _instead_of(name: str, start: Start) -> str:
+    """Return the command that uses another server in place of this service."""
+    typed = start.options.typed
+    return typed.with_options(options=["--no-deps"] if typed.name == "run" else ["--scale", f"{name}=0"])
+
+
+def judge_old_port(
+    taken: TakenPort, callers: Sequence[str], *, refuses_callers: bool, lacks_env_file: bool
+) -> Evidence | None:
+    """`callers` would stay behind at this port, which moves. A holder that refuses them does no harm."""
+    if refuses_callers and not lacks_env_file:
+        return None
+    verb = "shows" if len(callers) == 1 else "show"
+    lack = f"{join_names(callers)} {verb} no address that follows the move"
+    cause = f"{taken.holder} holds the old port {taken.port} of {taken.service}, and {lack}"
+    problem = PortProblem(cause, add_variable_advice(taken.service, taken.port, callers))
+    return Evidence(taken.service, problem, may_lack_variables=True)
+
+
+def judge_default_ports(
+    start: Start, holders: Mapping[int, OtherCheckout], services: Mapping[str, ServiceSpec]
+) -> list[Evidence]:
+    """A server with the same command would fail on the same port, and its callers would use the other checkout's."""
+    found = []
+    for port, holder in holders.items():
+        spec = services.get(holder.bound_by)
+        callers = [name for name in start.process_names if name != holder.bound_by]
+        if spec is not None and spec.task_template.container_spec.args == holder.command and callers:
+            cause = f"{spec.name} of the other checkout in {holder.checkout} has port {port}"
+            remedy = f"have {spec.name} listen on $PORT, and give that port to its callers in .env"
+            found.append(Evidence(spec.name, PortProblem(f"{cause}, so {join_names(callers)} may use it", remedy)))
+    return found
+
+
+def judge_declared_ports(
+    start: Start, holders: Mapping[int, OtherCheckout], ports: Mapping[int, str], env_file_problem: PortProblem | None
+) -> list[Evidence]:
+    """A process may have the address in its code, or use a library's default. `ports` name their services."""
+    found = []
+    for port, holder in holders.items():
+        cause = f"the other checkout in {holder.checkout} has port {port} of {ports[port]}"
+        problem = PortProblem(f"{cause}, so this one's processes may use its servers", start.free_ports_advice)
+        found.append(Evidence(ports[port], problem))
+        if env_file_problem is not None:
+            found.append(Evidence(ports[port], env_file_problem, may_lack_variables=True))
+    return found

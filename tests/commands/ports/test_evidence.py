@@ -1,0 +1,119 @@
+"""When the holder of a port refuses a start, and with which remedy."""
+
+from pathlib import Path
+
+import pytest
+
+from swarmtui.commands.framework.typed_command import TypedCommand
+from swarmtui.commands.loading.loaded_project import ChosenPorts, LoadedProject
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.ports.evidence import (
+    judge_bound_port,
+    judge_declared_ports,
+    judge_default_ports,
+    judge_old_port,
+    judge_setting,
+)
+from swarmtui.commands.ports.problems import PortProblem
+from swarmtui.commands.ports.start import Start
+from swarmtui.commands.ports.taken.other_checkouts import OtherCheckout, SharedPort
+from swarmtui.commands.ports.taken.port import TakenPort
+from swarmtui.inspection.port_holder import PortHolder
+from swarmtui.objects.moved_ports.table import MovedPort, PortTable
+from swarmtui.objects.specs import ContainerSpec, Dependency, EndpointSpec, PortConfig, ServiceSpec, TaskSpec
+from swarmtui.objects.states import Runtime
+
+PROCESS = TaskSpec(ContainerSpec(args=("postgres",)))
+CONTAINER = TaskSpec(ContainerSpec(image="postgres"), runtime=Runtime.CONTAINER)
+WEB = ServiceSpec("web", depends_on=(Dependency("db"),))
+OTHER = OtherCheckout(Path("/other"))
+OTHERS_DB = OtherCheckout(Path("/other"), "db", ("postgres",))
+TAKEN = TakenPort("db", 5432, PortHolder())
+MOVED = ChosenPorts(PortTable(changes=(MovedPort("db", 5432, 20000),)), {})
+FREE_PORTS = "give this project its own ports with: swarmtui up --free-ports"
+AUTO = 'in the ports of db, use "5432:auto" and have the program listen on $PORT'
+ON_PURPOSE = "change it, or use that server on purpose with: swarmtui up --no-deps"
+
+
+def db(*ports: PortConfig, template: TaskSpec = PROCESS) -> ServiceSpec:
+    return ServiceSpec("db", task_template=template, endpoint_spec=EndpointSpec(ports))
+
+
+def start_of(*specs: ServiceSpec, ports: ChosenPorts | None = None, verb: str = "up") -> Start:
+    return Start(
+        options=UpOptions(typed=TypedCommand(verb)),
+        project=LoadedProject(base=Path("/shop"), source=None, ports=ports),
+        services={spec.name: spec for spec in specs},
+        is_running=False,
+        moves_ports=ports is not None,
+    )
+
+
+@pytest.mark.parametrize(
+    ("spec", "holder", "ports", "service", "remedy"),
+    [
+        (db(PortConfig(5432)), OTHER, None, "db", FREE_PORTS),
+        (db(PortConfig(5432, 5432)), OTHER, None, "db", f"{AUTO}; then {FREE_PORTS}"),
+        (db(), OTHERS_DB, None, "db", f"{AUTO}; then {FREE_PORTS}"),
+        (
+            db(PortConfig(5100)),
+            OTHERS_DB,
+            None,
+            "db",
+            f"have db listen on $PORT, and put its port 5100 in DATABASE_URL; then {FREE_PORTS}",
+        ),
+        (db(PortConfig(20000)), OTHER, MOVED, "db", ON_PURPOSE),
+        (db(), OTHER, None, "", ON_PURPOSE),
+    ],
+)
+def test_the_remedy_for_a_setting_depends_on_whether_its_port_can_move(spec, holder, ports, service, remedy):
+    start = start_of(WEB, spec, ports=ports)
+    shared = SharedPort("web", "DATABASE_URL", 5432, holder, may_change_data=True)
+    evidence = judge_setting(start, shared, start.services)
+    assert (evidence.service, evidence.problem.remedy) == (service, remedy)
+
+
+@pytest.mark.parametrize(
+    ("template", "verb", "is_held_by_cluster", "remedy"),
+    [
+        (PROCESS, "up", False, "stop it, or use it on purpose with: swarmtui up --scale db=0"),
+        (PROCESS, "run", False, "stop it, or use it on purpose with: swarmtui run --no-deps"),
+        (PROCESS, "up", True, AUTO),
+        (CONTAINER, "up", True, FREE_PORTS),
+    ],
+)
+def test_the_remedy_for_a_bound_port_depends_on_its_holder(template, verb, is_held_by_cluster, remedy):
+    start = start_of(WEB, db(PortConfig(5432, 5432), template=template), verb=verb)
+    problem = judge_bound_port(start, TAKEN, is_held_by_cluster=is_held_by_cluster).problem
+    assert problem == PortProblem("port 5432 of db is taken by another program, so web would use that server", remedy)
+
+
+@pytest.mark.parametrize(
+    ("refuses_callers", "lacks_env_file", "is_refused"),
+    [(False, False, True), (True, True, True), (True, False, False)],
+)
+def test_an_old_port_is_harmless_if_its_holder_refuses_the_callers(refuses_callers, lacks_env_file, is_refused):
+    evidence = judge_old_port(TAKEN, ["web"], refuses_callers=refuses_callers, lacks_env_file=lacks_env_file)
+    assert (evidence is not None) == is_refused
+
+
+@pytest.mark.parametrize(
+    ("specs", "holder", "services"),
+    [
+        ([WEB, db()], OTHERS_DB, ["db"]),
+        ([WEB, db()], OtherCheckout(Path("/other"), "db", ("postgres", "--other")), []),
+        ([WEB, db()], OTHER, []),
+        ([db()], OTHERS_DB, []),
+    ],
+)
+def test_a_default_port_counts_if_the_same_command_holds_it_and_has_callers(specs, holder, services):
+    start = start_of(*specs)
+    assert [evidence.service for evidence in judge_default_ports(start, {5432: holder}, start.services)] == services
+
+
+def test_a_missing_env_file_is_reported_only_with_a_port_that_another_checkout_holds():
+    start = start_of(WEB, db(PortConfig(5432)))
+    lack = PortProblem("no .env", "copy it")
+    assert judge_declared_ports(start, {}, {5432: "db"}, lack) == []
+    found = judge_declared_ports(start, {5432: OTHER}, {5432: "db"}, lack)
+    assert [evidence.problem.remedy for evidence in found] == [FREE_PORTS, "copy it"]
