@@ -1,7 +1,20 @@
-"""Plans a deploy, and checks it against the swarm before anything is changed."""
+"""Plans a deploy, and checks it against the swarm before anything is changed.
+
+All steps add their findings to one `DeployPlan`, and each needs what the earlier ones have put there:
+
+    1. `_make_plan`         completes the stack file, with its stages, removals, secrets and images
+    2. `_settle_specs`      asks docker for the specs, and adds the pins and labels that depend on them
+    3. `_check_specs`       checks those specs, which no longer change
+    4. `_check_sent`        checks what matters only for the services that are sent
+    5. `_build_report`      describes the changes, so no later step may add one
+    6. `_check_resources`   checks the volumes and networks, partly by that report
+
+An error in the first step ends the deploy at once, because docker may be unable to read the stack file.
+"""
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -58,7 +71,7 @@ from swarmtui.commands.docker_swarm.deploy.send import (
 )
 from swarmtui.commands.docker_swarm.deploy.stages import plan_stages
 from swarmtui.commands.docker_swarm.deploy.unchanged import find_unchanged, is_new_release
-from swarmtui.commands.docker_swarm.deploy.volumes import add_pins, check_volumes, plan_pin_writes
+from swarmtui.commands.docker_swarm.deploy.volumes import DeployPins, add_pins, check_volumes, plan_pin_writes
 from swarmtui.commands.docker_swarm.paused_updates import describe_resumption, find_failed_updates, resumption_hazard
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
@@ -76,71 +89,134 @@ from swarmtui.objects.stacks import check_stack_name
 from swarmtui.project.export.cluster_toml import unescape_dollars
 
 
+@attrs.frozen
+class _Comparison:
+    """What docker would post for one version of the stack file, beside the deployed services."""
+
+    preview: Preview
+    deployed: Deployed
+    diffs: Sequence[ServiceDiff]
+
+
+@attrs.frozen(repr=False)  # it holds credentials
+class _Inputs:
+    """What all steps of a deploy read."""
+
+    context: Context
+    arguments: Arguments
+    project: Translated
+    services: Mapping[str, Any]  # the unredacted JSON of all the swarm's services, by name
+    registries: Registries
+
+
+class _Refused(Exception):
+    """The plan has errors, or hazards that the user has not accepted."""
+
+
 async def prepare_deploy(
     context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown_warnings: Sequence[str]
 ) -> CheckedDeploy:
     """Plan and check the deploy. Print errors and new warnings, and raise CommandFailed if there are errors."""
-    swarm = context.swarm
-    registries = Registries(context.swarm, context.place.environment)
-    service_list = await swarm.get_unredacted("/services")
-    services = {service["Spec"]["Name"]: service for service in service_list}
-    plan, values = await _make_plan(context, arguments, project, reader, services, registries)
-    known_credentials = set(find_in_pairs(project.variables))  # hidden even within a command line
+    services = {service["Spec"]["Name"]: service for service in await context.swarm.get_unredacted("/services")}
+    inputs = _Inputs(context, arguments, project, services, Registries(context.swarm, context.place.environment))
+    plan, values = await _make_plan(inputs, reader)
+    with _printing_warnings_then_errors(inputs, plan, shown_warnings):
+        if plan.errors:
+            raise _Refused
+        comparison, pins = await _settle_specs(inputs, plan, values)
+        _check_specs(inputs, plan, comparison.preview)
+        unsent = _choose_unsent(project, plan, comparison).union(pins.only_pinned)
+        paused = await _check_sent(inputs, plan, comparison, unsent)
+        comparison = attrs.evolve(comparison, diffs=without_replacements(comparison.diffs, unsent))
+        plan.warnings += stopped_migration_warnings(plan, project.file, comparison.diffs, comparison.deployed)
+        report = _build_report(context, project, plan, comparison)
+        await _check_resources(context.swarm, plan, comparison, pins, report)
+        if _refusals(plan, arguments):
+            raise _Refused
+        plan.warnings += [hazard.problem for hazard in plan.hazards]
+    deployed = comparison.deployed
+    release = Release(comparison.preview.specs, deployed.services, deployed.form, unsent)
+    return CheckedDeploy(plan, values, comparison.preview, report, release, paused, pins)
 
-    async def compare(preview: Preview) -> tuple[Deployed, list[ServiceDiff]]:
-        """Compare what docker would post with the deployed services."""
-        specs = [preview.specs[name] for name in sorted(preview.specs)]
-        networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
-        updated = {name: service for name, service in services.items() if name in preview.specs}
-        deployed = await read_deployed_stack(swarm, updated, networks)
-        return deployed, [diff_service(spec, deployed, known_credentials) for spec in specs]
 
+@contextmanager
+def _printing_warnings_then_errors(inputs: _Inputs, plan: DeployPlan, shown_warnings: Sequence[str]) -> Iterator[None]:
+    """Print the new warnings however the checks end. Raises CommandFailed if they refuse the deploy."""
+    out = inputs.context.out
+    refusals = []
     try:
-        if not plan.errors:
-            preview = await preview_services(context, arguments, plan, values, registries)
-            pin_plan = await add_pins(swarm, plan, preview)
-            deployed, diffs = await compare(preview)
-            # Only the diff shows which tasks would keep their old ports. The label changes the specs, so compare again.
-            if to_replace := [diff.name for diff in diffs if diff.keeps_old_ports]:
-                label_port_changes(plan, to_replace)
-                preview = await preview_services(context, arguments, plan, values, registries)
-                deployed, diffs = await compare(preview)
-            pins = await plan_pin_writes(swarm, plan, pin_plan, preview, diffs, deployed)
-            diffs = [attrs.evolve(diff, fields=()) if diff.name in pins.postponed else diff for diff in diffs]
-            plan.warnings += docker_warnings(preview)
-            check_migrations(plan, project.file, preview.specs)
-            check_specs(plan, preview, version_numbers(swarm.api_version))
-            unsent = _choose_unsent(project, plan, diffs, deployed).union(pins.only_pinned)
-            if arguments.get_flag("with_registry_auth"):
-                plan.warnings += await login_renewal_warnings({name: services[name] for name in unsent}, registries)
-            paused = await _check_earlier_updates(swarm, plan, diffs, deployed, unsent)
-            diffs = without_replacements(diffs, unsent)
-            plan.errors += [error for name, error in plan.errors_if_sent.items() if name not in unsent]
-            plan.warnings += stopped_migration_warnings(plan, project.file, diffs, deployed)
-            report = _build_report(context, project, plan, preview, deployed, diffs)
-            check_volume_subpaths(plan, preview.specs, report.services)
-            check_networks(plan, preview.created)
-            await check_volumes(swarm, plan, pin_plan, preview, diffs, deployed)
-            is_refused = plan.hazards and not arguments.get(ACCEPT_RISK)
-            if not plan.errors and not is_refused:
-                plan.warnings += [hazard.problem for hazard in plan.hazards]
-                release = Release(preview.specs, deployed.services, deployed.form, unsent)
-                return CheckedDeploy(plan, values, preview, report, release, paused, pins)
+        yield
+    except _Refused:
+        refusals = _refusals(plan, inputs.arguments)
     finally:
         for warning in plan.warnings:
             if warning not in shown_warnings:
-                context.out.show(Note(warning))
-    refusals = () if arguments.get(ACCEPT_RISK) else (hazard.refusal for hazard in plan.hazards)
-    for error in (*plan.errors, *refusals):
-        context.out.show(Failure(error))
-    raise CommandFailed(f"cannot deploy stack {plan.stack}; nothing was changed")
+                out.show(Note(warning))
+    for refusal in refusals:
+        out.show(Failure(refusal))
+    if refusals:
+        raise CommandFailed(f"cannot deploy stack {plan.stack}; nothing was changed")
 
 
-def _choose_unsent(project: Translated, plan: DeployPlan, diffs: Sequence[ServiceDiff], deployed: Deployed) -> set[str]:
+def _refusals(plan: DeployPlan, arguments: Arguments) -> list[str]:
+    hazards = () if arguments.get(ACCEPT_RISK) else plan.hazards
+    return [*plan.errors, *(hazard.refusal for hazard in hazards)]
+
+
+async def _settle_specs(inputs: _Inputs, plan: DeployPlan, values: ValueChanges) -> tuple[_Comparison, DeployPins]:
+    """Make the last changes to the stack file, and compare the result with the swarm."""
+    context = inputs.context
+    preview = await preview_services(context, inputs.arguments, plan, values, inputs.registries)
+    pin_plan = await add_pins(context.swarm, plan, preview)
+    comparison = await _compare(inputs, preview)
+    # Only the diff shows which tasks would keep their old ports. The label changes the specs, so compare again.
+    if to_replace := [diff.name for diff in comparison.diffs if diff.keeps_old_ports]:
+        label_port_changes(plan, to_replace)
+        preview = await preview_services(context, inputs.arguments, plan, values, inputs.registries)
+        comparison = await _compare(inputs, preview)
+    pins = await plan_pin_writes(context.swarm, plan, pin_plan, preview, comparison.diffs, comparison.deployed)
+    diffs = [attrs.evolve(diff, fields=()) if diff.name in pins.postponed else diff for diff in comparison.diffs]
+    return attrs.evolve(comparison, diffs=diffs), pins
+
+
+async def _compare(inputs: _Inputs, preview: Preview) -> _Comparison:
+    specs = [preview.specs[name] for name in sorted(preview.specs)]
+    networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
+    updated = {name: service for name, service in inputs.services.items() if name in preview.specs}
+    deployed = await read_deployed_stack(inputs.context.swarm, updated, networks)
+    known_credentials = set(find_in_pairs(inputs.project.variables))  # hidden even within a command line
+    return _Comparison(preview, deployed, [diff_service(spec, deployed, known_credentials) for spec in specs])
+
+
+def _check_specs(inputs: _Inputs, plan: DeployPlan, preview: Preview) -> None:
+    plan.warnings += docker_warnings(preview)
+    check_migrations(plan, inputs.project.file, preview.specs)
+    check_specs(plan, preview, version_numbers(inputs.context.swarm.api_version))
+
+
+async def _check_sent(inputs: _Inputs, plan: DeployPlan, comparison: _Comparison, unsent: Collection[str]) -> list[str]:
+    """Return the unsent services whose update stays paused."""
+    plan.errors += [error for name, error in plan.errors_if_sent.items() if name not in unsent]
+    if inputs.arguments.get_flag("with_registry_auth"):
+        unsent_services = {name: inputs.services[name] for name in unsent}
+        plan.warnings += await login_renewal_warnings(unsent_services, inputs.registries)
+    return await _check_earlier_updates(inputs.context.swarm, plan, comparison.diffs, comparison.deployed, unsent)
+
+
+async def _check_resources(
+    swarm: DockerSwarm, plan: DeployPlan, comparison: _Comparison, pins: DeployPins, report: DeployReport
+) -> None:
+    preview = comparison.preview
+    check_volume_subpaths(plan, preview.specs, report.services)
+    check_networks(plan, preview.created)
+    await check_volumes(swarm, plan, pins.plan, preview, comparison.diffs, comparison.deployed)
+
+
+def _choose_unsent(project: Translated, plan: DeployPlan, comparison: _Comparison) -> set[str]:
     """Return the services that the deploy leaves alone, and add the exceptions to the rule to its diff."""
-    running_jobs = find_running_jobs(plan, project.file, diffs, deployed)
+    running_jobs = find_running_jobs(plan, project.file, comparison.diffs, comparison.deployed)
     plan.changes += [f"wait for the run of {name} that is under way" for name in sorted(running_jobs)]
-    return running_jobs | find_unchanged(diffs)
+    return running_jobs | find_unchanged(comparison.diffs)
 
 
 async def _check_earlier_updates(
@@ -162,32 +238,19 @@ async def _check_earlier_updates(
     return paused
 
 
-async def _make_plan(
-    context: Context,
-    arguments: Arguments,
-    project: Translated,
-    reader: ValueReader,
-    services: Mapping[str, Any],
-    registries: Registries,
-) -> tuple[DeployPlan, ValueChanges]:
-    """Check the project against the swarm. `services` is the unredacted JSON of all the swarm's services, by name."""
-    swarm = context.swarm
+async def _make_plan(inputs: _Inputs, reader: ValueReader) -> tuple[DeployPlan, ValueChanges]:
+    """Check the project against the swarm."""
+    arguments = inputs.arguments
+    project = inputs.project
     file = project.file
     should_prune = arguments.get_flag("prune")
     try:
         stack = arguments.get_text("stack") or check_stack_name(project.name)
     except ValueError as error:
         raise WrongUsage(f"{error}; specify one: stack deploy STACK") from None
-    existing = {}
-    for kind in ("secrets", "configs"):
-        stored_values = await swarm.get_unredacted(f"/{kind}")
-        existing[kind] = {value["Spec"]["Name"]: value for value in stored_values}
-    existing["services"] = {name: redacted(service) for name, service in services.items()}
-    networks = await swarm.get_unredacted("/networks")
-    existing["networks"] = {network["Name"]: network for network in networks if network["Scope"] == "swarm"}
-
+    existing = await _read_existing(inputs)
     plan = DeployPlan(stack, unescape_dollars(file.tables), existing, warnings=list(file.notes))
-    check_unset_variables(plan, project.unset_variables, services)
+    check_unset_variables(plan, project.unset_variables, inputs.services)
     if plan.hazards and not arguments.get(ACCEPT_RISK):  # the other checks would only report its consequences
         raise CommandFailed("\n".join(hazard.refusal for hazard in plan.hazards))
     plan.conversions += file.conversions
@@ -200,37 +263,51 @@ async def _make_plan(
     label_port_changes(plan)
     plan.hazards += restriction_hazards(file)
     check_unsupported_runs(plan, file)
-    check_emptied_variables(plan, services, context.place.environment)
-    check_rewritten_variables(plan, file, services)
+    check_emptied_variables(plan, inputs.services, inputs.context.place.environment)
+    check_rewritten_variables(plan, file, inputs.services)
+    swarm = inputs.context.swarm
     values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=should_prune)
-    logins = [await registries.get_login(service.get("image", "")) for service in plan.tables["services"].values()]
-    plan.sends_logins = any(login.header for login in logins)
-    if arguments.get_text("resolve_image") != "never":
-        await check_images(plan, swarm, file.built_services, registries)
-    plan.reset_images = find_images_set_by_hand(plan)
-    if built := ", ".join(sorted(file.built_services - file.omitted_services)):
-        plan.warnings.append(f"{built}: a deploy does not build images; after a change, run: swarmtui build --push")
+    await _plan_images(inputs, plan)
     if warning := await swarm.client_warning():
         plan.warnings.append(warning)
     return plan, values
 
 
-def _build_report(
-    context: Context,
-    project: Translated,
-    plan: DeployPlan,
-    preview: Preview,
-    deployed: Deployed,
-    diffs: Sequence[ServiceDiff],
-) -> DeployReport:
+async def _read_existing(inputs: _Inputs) -> dict[str, dict[str, Any]]:
+    """Return the swarm's objects by kind and name."""
+    swarm = inputs.context.swarm
+    existing = {}
+    for kind in ("secrets", "configs"):
+        stored_values = await swarm.get_unredacted(f"/{kind}")
+        existing[kind] = {value["Spec"]["Name"]: value for value in stored_values}
+    existing["services"] = {name: redacted(service) for name, service in inputs.services.items()}
+    networks = await swarm.get_unredacted("/networks")
+    existing["networks"] = {network["Name"]: network for network in networks if network["Scope"] == "swarm"}
+    return existing
+
+
+async def _plan_images(inputs: _Inputs, plan: DeployPlan) -> None:
+    file = inputs.project.file
+    registries = inputs.registries
+    logins = [await registries.get_login(service.get("image", "")) for service in plan.tables["services"].values()]
+    plan.sends_logins = any(login.header for login in logins)
+    if inputs.arguments.get_text("resolve_image") != "never":
+        await check_images(plan, inputs.context.swarm, file.built_services, registries)
+    plan.reset_images = find_images_set_by_hand(plan)
+    if built := ", ".join(sorted(file.built_services - file.omitted_services)):
+        plan.warnings.append(f"{built}: a deploy does not build images; after a change, run: swarmtui build --push")
+
+
+def _build_report(context: Context, project: Translated, plan: DeployPlan, comparison: _Comparison) -> DeployReport:
+    preview = comparison.preview
     specs = [preview.specs[name] for name in sorted(preview.specs)]
-    for diff in diffs:
+    for diff in comparison.diffs:
         if diff.ignored_fields:
             fields = ", ".join(diff.ignored_fields)
             plan.warnings.append(
                 f"{diff.name}: Docker Engine {context.swarm.info.version} is too old for {fields}, and ignores it"
             )
-    plan.warnings += [*placement_warnings(spec, deployed.nodes.values()) for spec in specs]
+    plan.warnings += [*placement_warnings(spec, comparison.deployed.nodes.values()) for spec in specs]
     changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
     conversions = defaultdict[str, list[str]](list)
     for conversion in plan.conversions:
@@ -239,7 +316,7 @@ def _build_report(
         else:
             changes.append(conversion.text)
     files = [_file_name(context.place.working_directory, path) for path in project.paths]
-    return DeployReport(plan.stack, files, changes, diffs, conversions, plan.stages)
+    return DeployReport(plan.stack, files, changes, comparison.diffs, conversions, plan.stages)
 
 
 def _file_name(start: Path, path: Path) -> str:
