@@ -59,10 +59,10 @@ def main_in_new_interpreter(arguments: list[str]) -> int:
     """Like `main`, for a node that is not forked from its host, as on macOS. It has loaded what is installed now."""
     from swarmtui.datadir.host_info import running_host
     from swarmtui.storage.errors import UNUSABLE_STATUS
-    from swarmtui.version import __version__, rank
+    from swarmtui.version import SAME, __version__, compare_versions
 
     host = running_host(Path(arguments[0]).parent.parent) if arguments else None
-    if host is not None and rank(host.version) != rank(__version__):
+    if host is not None and compare_versions(host.version, __version__) != SAME:
         problem = f"the cluster runs swarmtui {host.version}, but {__version__} is installed now"
         print(f"{problem}; restart the cluster with: swarmtui up", file=sys.stderr)
         return UNUSABLE_STATUS

@@ -34,7 +34,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.objects.operations import Verdict
 from swarmtui.util.errors import ExpectedError
-from swarmtui.version import rank
+from swarmtui.version import OLDER, compare_versions
 
 Handler = Callable[[Context, HttpRequest], Awaitable[Response | StreamedResponse | Forward]]
 
@@ -113,7 +113,7 @@ async def route_request(context: Context, request: HttpRequest) -> Response | St
 def _strip_api_version(path: str) -> str:
     if (match := VERSION_PREFIX.match(path)) is None:
         return path
-    if rank(match[1]) < rank(API_VERSION_MIN):
+    if compare_versions(match[1], API_VERSION_MIN) == OLDER:
         raise ApiError(f"client version {match[1]} is too old; the minimum supported API version is {API_VERSION_MIN}")
     return path[match.end() :]
 

@@ -20,7 +20,7 @@ from swarmtui.engine.labels import CLUSTER
 from swarmtui.engine.leftovers import node_engines
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
-from swarmtui.version import rank
+from swarmtui.version import OLDER, compare_versions
 lazy from swarmtui.engine.adopted_volumes import adopt_volumes
 lazy from swarmtui.engine.api import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused
 
@@ -110,7 +110,7 @@ async def preserve_anonymous_volumes(directory: Path) -> list[str]:
     Errors are returned instead of raised, so that a cluster stops even on a full disk.
     """
     host = running_host(directory)
-    if host is not None and rank(host.version) >= rank(FIRST_TO_KEEP_VOLUMES):
+    if host is not None and compare_versions(host.version, FIRST_TO_KEEP_VOLUMES) != OLDER:
         return []
     errors = [await _protect_volumes(address, directory) for address in node_engines(directory)]
     return [error for error in errors if error]

@@ -21,7 +21,7 @@ from swarmtui.objects.causes import cause_of
 from swarmtui.objects.dependencies import make_lookup, waits_for_port, why_not_running
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.states import TaskCause
-from swarmtui.version import FIRST_RELEASE, __version__, rank
+from swarmtui.version import FIRST_RELEASE, OLDER, __version__, compare_versions
 
 if TYPE_CHECKING:
     from swarmtui.health.status import ClusterStatus
@@ -59,7 +59,7 @@ async def build_status(
 
 
 def _upgrade_note(host: HostReport | None) -> str:
-    if host is None or rank(host.version) >= rank(__version__):
+    if host is None or compare_versions(host.version, __version__) != OLDER:
         return ""
     cluster_version = host.version or FIRST_RELEASE
     return (

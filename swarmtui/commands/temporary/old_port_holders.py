@@ -17,7 +17,7 @@ from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.util import loopback
-from swarmtui.version import rank
+from swarmtui.version import OLDER, compare_versions
 
 FIRST_GUARDING_RELEASE = "0.8.0"
 
@@ -57,7 +57,7 @@ def _is_guarded(context: Context, holder: PortHolder, project: Path) -> bool:
     """Whether the holder is a host that refuses the tasks of this project's temporary clusters."""
     directory = holder.cluster if holder.is_host else None
     host = running_host(directory) if directory is not None else None
-    if directory is None or host is None or rank(host.version) < rank(FIRST_GUARDING_RELEASE):
+    if directory is None or host is None or compare_versions(host.version, FIRST_GUARDING_RELEASE) == OLDER:
         return False
     # A cluster that is not listed here has another state directory, so it does not find the temporary clusters.
     if not any(is_same_directory(cluster.directory, directory) for cluster in context.machine.clusters()):

@@ -16,7 +16,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.problems import PortProblem
 from swarmtui.commands.selection.identity import Intent, ProjectIdentity, identity_refusal
 from swarmtui.engine.one_writer import DataUse, refusal_text
-from swarmtui.version import __version__, rank
+from swarmtui.version import NEWER, SAME, __version__, compare_versions
 
 
 class DirectoryState(enum.Enum):
@@ -84,7 +84,7 @@ def plan_up(facts: UpFacts, options: UpOptions) -> UpPlan | CommandRefusal:
     if facts.has_containers:
         steps += (Prepare.CLAIM_NAMES,)
     is_running = facts.data.state is DirectoryState.RUNNING
-    may_upgrade = is_running and facts.host_version != __version__
+    may_upgrade = is_running and compare_versions(facts.host_version or "", __version__) != SAME
     # If the cluster keeps running, the steps wait until the file is accepted, so that a refusal changes nothing. A host
     # that starts or is upgraded reads the marker files at once, so then they must be written first.
     defers_steps = facts.has_file and is_running and not may_upgrade
@@ -132,7 +132,7 @@ def _start_refusal(facts: UpFacts) -> CommandRefusal | None:
 
 def version_refusal(name: str, host_version: str | None) -> CommandRefusal | None:
     """Refuse a host that is newer than this command, because they might read the Raft log differently."""
-    if host_version is None or rank(host_version) <= rank(__version__):
+    if host_version is None or compare_versions(host_version, __version__) != NEWER:
         return None
     problem = f"{name} runs swarmtui {host_version}, and this is {__version__}"
     return CommandRefusal(RefusalReason.NEWER_CLUSTER, f"{problem}: use the newer one; nothing was changed")

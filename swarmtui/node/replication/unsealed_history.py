@@ -15,14 +15,14 @@ from swarmtui.objects.records import Config
 from swarmtui.storage.files import replace_file
 from swarmtui.storage.log import RaftStorage
 from swarmtui.store.watch import Change, Resync
-from swarmtui.version import rank
+from swarmtui.version import OLDER, compare_versions
 
 FIRST_RELEASE_THAT_SEALS = "0.21.0"
 MARKER_NAME = "sealed"  # in the Raft directory
 
 
 def may_have_unsealed_history(manifest: Manifest) -> bool:
-    return rank(manifest.created_by) < rank(FIRST_RELEASE_THAT_SEALS)
+    return compare_versions(manifest.created_by, FIRST_RELEASE_THAT_SEALS) == OLDER
 
 
 class UnsealedHistory:
