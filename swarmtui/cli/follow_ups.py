@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import (
+    ExamineRafts,
     ListLab,
     MakeDockerRecording,
     MakeRecording,
@@ -18,6 +19,7 @@ from swarmtui.commands.framework.follow_ups import (
     OpenLab,
     OpenLesson,
     OpenReplay,
+    WriteSkeleton,
 )
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.options.share import share_address
@@ -26,6 +28,7 @@ from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.exception_groups import primary_error
 lazy from swarmtui.cli.lab import run_lab
+lazy from swarmtui.cli.lab_student import run_test, write_skeleton
 lazy from swarmtui.cli.lesson import open_lesson
 lazy from swarmtui.console.record import record, record_docker
 lazy from swarmtui.console.replay_app import replay
@@ -54,6 +57,10 @@ def run_follow_up(command: Command, context: Context, arguments: Arguments, term
                 return _open_lesson(context, request, terminal, share)
             if isinstance(request, ListLab | OpenLab):
                 return run_lab(context, request, share)
+            if isinstance(request, WriteSkeleton):
+                return write_skeleton(context, request)
+            if isinstance(request, ExamineRafts):
+                return run_test(context, request)
             if isinstance(request, OpenConsole):
                 return _open_console(request, command, context, share, run)
     except CommandFailed as error:

@@ -51,7 +51,7 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("lock", "lock"),
     ("docker", "docker"),
     ("lesson", "demo, lesson ls, lesson run, lesson show, lesson check"),
-    ("lab", "lab, lab ls, lab check"),
+    ("lab", "lab, lab ls, lab check, lab new, lab test"),
     ("completion", "completion"),
     ("version", "version"),
     ("aliases", "scale, unpause"),
@@ -93,7 +93,7 @@ GROUPS: Mapping[str, str] = {
     "config": "Manage configs",
     "kv": "Use the replicated key-value store",
     "lesson": "Take guided lessons on Raft and scheduling",
-    "lab": "Work with scenes",
+    "lab": "Work with scenes and your own Raft",
     "raft": "Inspect and operate Raft",
 }
 """The commands that have subcommands, each with its summary."""

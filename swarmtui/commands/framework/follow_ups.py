@@ -74,6 +74,22 @@ class OpenLab(FollowUp):
 
 
 @attrs.frozen
+class WriteSkeleton(FollowUp):
+    """Write the skeleton of a student's Raft to a new file."""
+
+    file: str
+
+
+@attrs.frozen
+class ExamineRafts(FollowUp):
+    """Search each student's file for a run that fails. `seconds` limits the search in each file."""
+
+    files: tuple[str, ...]
+    seed: int
+    seconds: float | None
+
+
+@attrs.frozen
 class OpenLesson(FollowUp):
     """Play a lesson, or with `is_tour` the tour of `demo`."""
 

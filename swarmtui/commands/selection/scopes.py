@@ -20,7 +20,7 @@ class Scope(enum.Enum):
 _COMMANDS = {
     Scope.NOTHING: (
         "ls, version, completion, replay, demo, lesson ls, lesson run, lesson show, lesson check, lab, lab ls, "
-        "lab check"
+        "lab check, lab new, lab test"
     ),
     Scope.FILES: "stack config",
     Scope.PROJECT: "up, run, config, build, pull, push, images",

@@ -1,13 +1,27 @@
-"""`lab`, `lab ls` and `lab check`. The lab itself is in `cli/lab`, because commands may not import the Raft core."""
+"""The `lab` commands. The lab itself is in `cli/lab`, because commands may not import the Raft core."""
+
+import re
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, flag, option, positional
-from swarmtui.commands.framework.follow_ups import ListLab, OpenLab
+from swarmtui.commands.framework.follow_ups import ExamineRafts, ListLab, OpenLab, WriteSkeleton
 from swarmtui.commands.options.share import SHARE_OPTIONS
+from swarmtui.objects.notations import parse_count
+
+
+def parse_search_seconds(text: str) -> float:
+    if not re.fullmatch(r"[0-9]{1,9}(\.[0-9]+)?", text) or not float(text):
+        raise ValueError(f"invalid number of seconds {text!r}: expected a number above 0, such as 5")
+    return float(text)
+
 
 WITHOUT = option("--without", "Switch off one of the rules that lab ls lists", metavar="RULE")
 SCENE_HELP = "A scene or challenge from lab ls, or a script file"
 NODES = option("--nodes", "Number of nodes, from 3 (the default) to 5", metavar="N")
 SCENE = positional("scene", SCENE_HELP, required=False, completes=Completes.FILE)
+SEED = option("--seed", "Choose other random runs", metavar="N", default="1", reader=parse_count)
+SECONDS = option(
+    "--seconds", "Cut the search in each file short after this time", metavar="N", reader=parse_search_seconds
+)
 
 
 async def run_lab(context: Context, arguments: Arguments) -> None:
@@ -20,6 +34,14 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 async def run_check(context: Context, arguments: Arguments) -> None:
     context.follow_up = OpenLab(arguments.get_text("scene"), arguments.get(WITHOUT), check=True)
+
+
+async def run_new(context: Context, arguments: Arguments) -> None:
+    context.follow_up = WriteSkeleton(arguments.get_text("file"))
+
+
+async def run_test(context: Context, arguments: Arguments) -> None:
+    context.follow_up = ExamineRafts(arguments.get_texts("files"), arguments.value(SEED), arguments.get(SECONDS))
 
 
 COMMANDS: tuple[Command, ...] = (
@@ -52,5 +74,31 @@ COMMANDS: tuple[Command, ...] = (
         needs=Needs.NOTHING,
         in_console=False,
         examples=("lab check figure-8 --without commit-own-term", "lab check answer.lab --format json"),
+    ),
+    Command(
+        name=("lab", "new"),
+        summary="Write a skeleton for your own Raft",
+        detail="It never overwrites a file.",
+        parameters=(positional("file", "The Python file to create", completes=Completes.FILE),),
+        run=run_new,
+        needs=Needs.NOTHING,
+        in_console=False,
+        examples=("lab new my_raft.py",),
+    ),
+    Command(
+        name=("lab", "test"),
+        summary="Find a run in which your own Raft fails",
+        detail="Tests elections, replication and crashes, and stops at the first stage that fails. In a terminal, it "
+        "opens that run. Several files give a table. The files run as Python, with your rights. Exits with 0 if it "
+        "found nothing, 1 on a failure and 2 if a file does not load.",
+        parameters=(
+            SEED,
+            SECONDS,
+            positional("files", "A file from lab new", repeated=True, completes=Completes.FILE, metavar="FILE"),
+        ),
+        run=run_test,
+        needs=Needs.NOTHING,
+        in_console=False,
+        examples=("lab test my_raft.py", "lab test my_raft.py --seed 2", "lab test ada.py bob.py --format json"),
     ),
 )

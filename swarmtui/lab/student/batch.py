@@ -1,0 +1,51 @@
+"""Tests students' files, each in a process of its own, and as many at a time as there are cores."""
+
+import os
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
+from multiprocessing.connection import wait
+from pathlib import Path
+
+from swarmtui.lab.student.failures import Failure, FailureKind
+from swarmtui.lab.student.process import StudentProcess
+from swarmtui.lab.student.records import Examine, Progress, StageResult, StageStatus, Verdict
+from swarmtui.lab.student.stages import STAGES, with_remaining_stages
+
+
+def examine_files(paths: Sequence[Path], request: Examine) -> Iterator[tuple[int, Progress | Verdict]]:
+    """Yield the progress and finally the verdict of each file, with its position in `paths`."""
+    waiting = list(enumerate(paths))
+    running: dict[int, StudentProcess] = {}
+    progress = dict.fromkeys(range(len(paths)), Progress((), 0, 0))
+    with ExitStack() as processes:
+        while waiting or running:
+            while waiting and len(running) < (os.process_cpu_count() or 1):
+                position, path = waiting.pop(0)
+                running[position] = processes.enter_context(StudentProcess(path))
+                running[position].send(request)
+            for position in _wait_for_answers(running):
+                answer = running[position].receive()
+                if isinstance(answer, Progress):
+                    progress[position] = answer
+                    yield position, answer
+                    continue
+                running.pop(position).close()
+                assert isinstance(answer, Verdict | Failure)
+                yield position, answer if isinstance(answer, Verdict) else _broken_off(progress[position], answer)
+
+
+def _wait_for_answers(running: dict[int, StudentProcess]) -> list[int]:
+    """Return the positions of the processes that have answered, or have been silent for too long."""
+    first_deadline = min(process.deadline for process in running.values())
+    ready = wait([process.connection for process in running.values()], max(0.0, first_deadline - time.monotonic()))
+    now = time.monotonic()
+    return [position for position, process in running.items() if process.connection in ready or process.deadline <= now]
+
+
+def _broken_off(progress: Progress, failure: Failure) -> Verdict:
+    """Return the verdict of a test that could not begin or go on."""
+    if failure.kind is FailureKind.DOES_NOT_LOAD:
+        return Verdict(with_remaining_stages(()), failure)
+    current = StageResult(STAGES[len(progress.finished)].name, StageStatus.FAILED, progress.runs)
+    return Verdict(with_remaining_stages((*progress.finished, current)), failure)

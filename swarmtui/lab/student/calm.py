@@ -1,0 +1,157 @@
+"""Lets time pass on a good network, and checks that the cluster makes progress.
+
+Only here does the lab have a clock. Each event is an ordinary move, so a violation that happens here can be replayed
+and shortened without the clock.
+"""
+
+import enum
+import heapq
+import itertools
+import random
+from typing import NamedTuple
+
+from swarmtui.lab.student.cluster import StudentCluster
+from swarmtui.lab.student.failures import Failed, FailureKind
+from swarmtui.lab.student.moves import MoveKind, Packet
+from swarmtui.util.prose import join_names
+
+HEARTBEAT_MS = 50
+ELECTION_MS = (150, 300)
+DELAY_MS = (1, 10)
+STEADY_MS = 600  # how long one leader must stay: twice the longest election timeout
+CALM_MS = 20_000
+EVENTS_MAX = 50_000
+
+
+class Goal(enum.Enum):
+    """What a calm cluster must reach. The value is the move in a script."""
+
+    LEADER = "calm"  # a leader stays, and all running nodes are in its term
+    COMMAND = "calm write"  # they also apply a client's command
+
+
+class _Event(NamedTuple):
+    """The arrival of a message or, without one, a tick of the node's heartbeat timer."""
+
+    time_ms: float
+    order: int
+    node: str
+    packet: Packet | None
+
+
+class _Leadership(NamedTuple):
+    leader: str
+    term: int
+    since_ms: float
+
+
+def pass_time(cluster: StudentCluster, goal: Goal) -> None:
+    """Lose the messages in flight, start a majority, and let time pass until the goal is reached. Raises Failed."""
+    cluster.in_flight.clear()
+    for id in cluster.ids:
+        if len(cluster.nodes) < cluster.majority:
+            cluster.try_move(MoveKind.START, id)
+    _Calm(cluster, goal).run()
+
+
+class _Calm:
+    def __init__(self, cluster: StudentCluster, goal: Goal) -> None:
+        self._cluster = cluster
+        self._goal = goal
+        self._random = random.Random(0)  # the same times in every run, so that a script needs no seed
+        self._order = itertools.count()
+        self._now_ms = 0.0
+        self._running = [id for id in cluster.ids if id in cluster.nodes]
+        self._events: list[_Event] = []
+        for id in self._running:
+            self._schedule(self._random.uniform(0, HEARTBEAT_MS), id)
+        self._deadlines_ms = {id: self._random.uniform(*ELECTION_MS) for id in self._running if id in cluster.timers}
+        self._first_term = self._highest_term()
+        self._leadership: _Leadership | None = None
+        self._command = ""  # the one that the current leader has taken
+
+    def run(self) -> None:
+        for _ in range(EVENTS_MAX):
+            first = min(self._deadlines_ms, key=self._deadlines_ms.__getitem__, default="")
+            if first and self._deadlines_ms[first] < self._events[0].time_ms:
+                self._now_ms = self._deadlines_ms.pop(first)
+                self._move(MoveKind.TIMEOUT, first)
+                continue
+            self._now_ms, _, id, packet = heapq.heappop(self._events)
+            if packet:
+                self._move(MoveKind.DELIVER, id, packet)
+            elif self._now_ms > CALM_MS:
+                raise Failed(FailureKind.NO_PROGRESS, self._describe_standstill())
+            elif self._is_done(id):
+                return
+            else:
+                self._tick(id)
+        amount = f"The nodes send about {EVENTS_MAX:,} messages in {self._now_ms / 1000:.1f} s, and make no progress."
+        raise Failed(FailureKind.FLOOD, f"{amount} Look for a message that always causes further messages.")
+
+    def _schedule(self, delay_ms: float, id: str, packet: Packet | None = None) -> None:
+        heapq.heappush(self._events, _Event(self._now_ms + delay_ms, next(self._order), id, packet))
+
+    def _move(self, kind: MoveKind, id: str, packet: Packet | None = None) -> None:
+        for sent in self._cluster.try_move(kind, id, packet):
+            self._schedule(self._random.uniform(*DELAY_MS), sent.target, sent)
+        if self._cluster.nodes[id].lab_timer_was_reset:
+            self._deadlines_ms[id] = self._now_ms + self._random.uniform(*ELECTION_MS)
+
+    def _tick(self, id: str) -> None:
+        self._schedule(HEARTBEAT_MS, id)
+        if not self._cluster.is_leader(id):
+            return
+        node = self._cluster.nodes[id]
+        if self._leadership is None or node.current_term > self._leadership.term:
+            self._leadership = _Leadership(id, node.current_term, self._now_ms)
+            self._command = ""
+        if self._goal is Goal.COMMAND and not self._command and self._leadership.leader == id:
+            self._move(MoveKind.WRITE, id)
+            # A new leader may refuse commands for a while, and then the client tries again.
+            if any(entry.command == self._cluster.last_command for entry in node.log):
+                self._command = self._cluster.last_command
+        if self._cluster.is_leader(id):
+            self._move(MoveKind.HEARTBEAT, id)
+
+    def _is_done(self, id: str) -> bool:
+        leadership = self._leadership
+        if leadership is None or leadership.leader != id or self._now_ms <= leadership.since_ms + STEADY_MS:
+            return False
+        if not self._cluster.is_leader(id) or self._in_other_terms(leadership.term):
+            return False
+        return self._goal is Goal.LEADER or not self._without_command()
+
+    def _highest_term(self) -> int:
+        return max(node.current_term for node in self._cluster.nodes.values())
+
+    def _in_other_terms(self, term: int) -> list[str]:
+        return [id for id in self._running if self._cluster.nodes[id].current_term != term]
+
+    def _without_command(self) -> list[str]:
+        """Return the running nodes that have not applied the leader's command."""
+        history = self._cluster.history
+        for index, applied in history.applied.items():
+            if applied.command == self._command:
+                return [id for id in self._running if history.applied_up_to[id] < index]
+        return self._running
+
+    def _describe_standstill(self) -> str:
+        return f"In {CALM_MS // 1000} s with {join_names(self._running)} up and a good network, {self._problem()}."
+
+    def _problem(self) -> str:
+        leadership = self._leadership
+        new_terms = self._highest_term() - self._first_term
+        if leadership is None:
+            if not new_terms:
+                return "no leader is elected, and no new term begins"
+            return f"no leader is elected, although the term rises by {new_terms}"
+        is_recent = self._now_ms - leadership.since_ms < 2 * STEADY_MS
+        if is_recent or not self._cluster.is_leader(leadership.leader) or self._highest_term() > leadership.term:
+            return f"no leader stays for {STEADY_MS} ms, and the term rises by {new_terms}"
+        if others := self._in_other_terms(leadership.term):
+            return f"the term of the leader {leadership.leader} is not adopted by {join_names(others)}"
+        if not self._command:
+            return f"the leader {leadership.leader} does not add a client's command to its log"
+        lagging = join_names(self._without_command())
+        return f"the command {self._command}, which {leadership.leader} took as leader, is not applied by {lagging}"

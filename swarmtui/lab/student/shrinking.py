@@ -1,0 +1,87 @@
+"""Shortens a run that fails, by delta debugging: any simpler run that still fails replaces it."""
+
+import itertools
+from collections.abc import Callable, Iterator, Mapping
+
+from swarmtui.lab.student.moves import MoveKind
+from swarmtui.lab.student.program import Program
+from swarmtui.lab.student.runs import Outcome, Run, replay
+from swarmtui.lab.student.search import Search
+from swarmtui.lab.student.stages import Stage
+
+CALLS_MAX = 300_000  # of the student's handlers; a limit in seconds would make the result depend on the machine
+SHORT_ENOUGH_MOVES = 10
+SMALLEST_SIZE = 3
+MOSTLY_SMALL_SIZES = (3, 3, 3, 5)
+
+
+def shortest(program: Program, stage: Stage, found: Outcome, seed: str, on_run: Callable[[], None]) -> Outcome:
+    """Shrink the run. If it stays long, look for others, because the same mistake often has a shorter run."""
+    last_call = program.supervisor.calls + CALLS_MAX
+
+    def may_continue() -> bool:
+        on_run()
+        return program.supervisor.calls < last_call
+
+    best = _shrink(program, found, may_continue)
+    search = Search(program, stage, seed, MOSTLY_SMALL_SIZES)
+    while len(best.run.moves) > SHORT_ENOUGH_MOVES and may_continue():
+        other = search.play_next_run()
+        if other.failure:
+            best = min(best, _shrink(program, other, may_continue), key=_complexity)
+    return best
+
+
+def _complexity(outcome: Outcome) -> tuple[bool, int, int]:
+    """Order runs by how hard they are to follow. One in which time passes has many more steps than moves."""
+    run = outcome.run
+    copies = sum(move.kind is MoveKind.DELIVER_COPY for move in run.moves)
+    return run.goal is not None, len(run.moves) + copies, run.size
+
+
+def _shrink(program: Program, best: Outcome, may_continue: Callable[[], bool]) -> Outcome:
+    while True:
+        for run in _simpler_runs(best.run):
+            if not may_continue():
+                return best
+            outcome = replay(program, run)
+            if outcome.failure and _complexity(outcome) < _complexity(best):
+                best = outcome
+                break
+        else:
+            return best
+
+
+def _simpler_runs(run: Run) -> Iterator[Run]:
+    """Yield the run without a range of moves, with fewer nodes, with fewer copies, and without two moves."""
+    moves = run.moves
+    length = len(moves)
+    while length:
+        for start in range(0, len(moves), length):
+            yield run._replace(moves=moves[:start] + moves[start + length :])
+        length //= 2
+    if run.size > SMALLEST_SIZE:
+        ids = [f"n{number}" for number in range(1, run.size + 1)]
+        for kept in itertools.combinations(ids, SMALLEST_SIZE):
+            yield _renamed(run, dict(zip(kept, ids, strict=False)))
+    for position, move in enumerate(moves):
+        if move.kind is MoveKind.DELIVER_COPY:
+            delivery = move._replace(kind=MoveKind.DELIVER)
+            yield run._replace(moves=[*moves[:position], delivery, *moves[position + 1 :]])
+    for first, second in itertools.combinations(range(len(moves)), 2):
+        yield run._replace(moves=moves[:first] + moves[first + 1 : second] + moves[second + 1 :])
+
+
+def _renamed(run: Run, names: Mapping[str, str]) -> Run:
+    """Rename the nodes, and leave out those that have no new name."""
+    moves = []
+    for move in run.moves:
+        if move.node not in names:
+            continue
+        node = names[move.node]
+        if move.packet is None:
+            moves.append(move._replace(node=node))
+        elif move.packet.sender in names:
+            packet = move.packet._replace(sender=names[move.packet.sender], target=node)
+            moves.append(move._replace(node=node, packet=packet))
+    return Run(len(names), moves, run.goal)

@@ -1,0 +1,113 @@
+"""Checks the types of what a student's node sends, applies and stores.
+
+A message is checked when it is sent, so that the traceback ends at the line that sends it.
+"""
+
+import dataclasses
+import reprlib
+from collections.abc import Iterable, Mapping
+from typing import NoReturn
+
+from swarmtui.lab.kit import (
+    AppendEntries,
+    AppendEntriesReply,
+    Entry,
+    Message,
+    Node,
+    RequestVote,
+    RequestVoteReply,
+    Role,
+)
+from swarmtui.lab.student.failures import FailureKind, Interruption
+
+SENT_MESSAGES_MAX = 1000  # by one call of a handler
+
+_FIELD_TYPES: Mapping[type, tuple[tuple[str, type], ...]] = {
+    RequestVote: (("term", int), ("candidate_id", str), ("last_log_index", int), ("last_log_term", int)),
+    RequestVoteReply: (("term", int), ("vote_granted", bool)),
+    AppendEntries: (
+        ("term", int),
+        ("leader_id", str),
+        ("prev_log_index", int),
+        ("prev_log_term", int),
+        ("leader_commit", int),
+    ),
+    AppendEntriesReply: (("term", int), ("success", bool), ("match_index", int), ("conflict_index", int)),
+}
+_TYPE_NAMES = {int: "an int", str: "a str", bool: "True or False"}
+_ROLES = tuple(Role)
+
+
+class Outbox(list[tuple[str, Message]]):
+    """A node's `lab_sent`, which checks each message."""
+
+    def append(self, item: tuple[str, Message]) -> None:
+        if len(self) >= SENT_MESSAGES_MAX:
+            predicate = f"sends more than {SENT_MESSAGES_MAX} messages in one step. Check the loop around this line."
+            raise Interruption(FailureKind.FLOOD, predicate)
+        peer, message = item
+        list.append(self, (peer, _checked_message(message)))
+
+
+class AppliedCommands(list[tuple[int, str | None]]):
+    """A node's `lab_applied`, which checks the arguments of `apply`."""
+
+    def append(self, item: tuple[int, str | None]) -> None:
+        index, command = item
+        if type(index) is not int:
+            _refuse("calls apply with an index that is", index, "an int")
+        if command is not None and type(command) is not str:
+            _refuse("calls apply with a command that is", command, "an entry's command, which is a str or None")
+        list.append(self, item)
+
+
+def kit_class(message: object) -> type:
+    """Return which of the four messages this is. A student may subclass one, to add a field."""
+    base = next((base for base in type(message).__mro__ if base in _FIELD_TYPES), None)
+    if base is None:
+        _refuse("sends", message, "a RequestVote, a RequestVoteReply, an AppendEntries or an AppendEntriesReply")
+    return base
+
+
+def _checked_message(message: Message) -> Message:
+    for name, wanted in _FIELD_TYPES.get(type(message)) or _FIELD_TYPES[kit_class(message)]:
+        if type(getattr(message, name)) is not wanted:
+            _refuse(f"sends {type(message).__name__} with {name} =", getattr(message, name), _TYPE_NAMES[wanted])
+    if not isinstance(message, AppendEntries):
+        return message
+    entries: object = message.entries
+    if not isinstance(entries, tuple | list):
+        _refuse("sends AppendEntries with entries =", entries, "a tuple of Entry, which may be empty")
+    check_entries(entries, "sends")
+    if isinstance(entries, list):  # such as a slice of the log; the receiver must not share it with the sender
+        return dataclasses.replace(message, entries=tuple(entries))
+    return message
+
+
+def check_entries(entries: Iterable[object], verb: str) -> None:
+    for entry in entries:
+        if not isinstance(entry, Entry):
+            _refuse(f"{verb} an entry that is", entry, "an Entry(term, command)")
+        if type(entry.term) is not int:
+            _refuse(f"{verb} an Entry with term =", entry.term, "an int")
+        if entry.command is not None and type(entry.command) is not str:
+            _refuse(f"{verb} an Entry with command =", entry.command, "a str or None")
+
+
+def check_state(node: Node) -> None:
+    """Check the variables that the lab reads, except the log's entries."""
+    if node.role not in _ROLES:
+        _refuse("sets self.role to", node.role, "Role.FOLLOWER, Role.CANDIDATE or Role.LEADER")
+    if type(node.current_term) is not int:
+        _refuse("sets self.current_term to", node.current_term, "an int")
+    if node.voted_for is not None and type(node.voted_for) is not str:
+        _refuse("sets self.voted_for to", node.voted_for, "a node's ID or None")
+    if type(node.commit_index) is not int:
+        _refuse("sets self.commit_index to", node.commit_index, "an int")
+    if type(node.log) is not list:
+        _refuse("sets self.log to", node.log, "a list of Entry")
+
+
+def _refuse(action: str, value: object, wanted: str) -> NoReturn:
+    shown = f"the class {value.__name__}" if isinstance(value, type) else reprlib.Repr(maxother=60).repr(value)
+    raise Interruption(FailureKind.WRONG_TYPE, f"{action} {shown}. It must be {wanted}.")
