@@ -4,6 +4,7 @@ A comment is the caption of the moves that follow it. A comment above the settin
 that starts with `[on]` is shown only while all rules are on. `[off]` means the opposite.
 """
 
+import shlex
 from collections.abc import Collection, Mapping
 from importlib import resources
 from pathlib import Path
@@ -120,6 +121,8 @@ def find_script(name: str, directory: Path) -> Script:
         return parse_script(name, (resources.files("swarmtui.lab") / "scenes" / f"{name}.lab").read_text("utf-8"))
     if name in CHALLENGES:
         return Script(name).with_setting("challenge", name)
+    if name.endswith(".py"):
+        raise InvalidScript(f"{name} is Python code, not a script; test it with: swarmtui lab test {shlex.quote(name)}")
     try:
         return parse_script(name, decode_text(read_user_file(directory / name)))
     except FileNotFoundError:

@@ -1,65 +1,64 @@
 """How fast `lab test` finds each mistake, and passes the solution: `python -m tests.bench.bench_own_raft`.
 
-Times are CPU time in one process, without its start. The search time includes the stages that pass.
+Each mistake is searched for in the stage that must find it, without the stages before. Times are CPU time.
 """
 
 import argparse
 import statistics
 import time
-from typing import NamedTuple
+from collections.abc import Sequence
 
-from swarmtui.lab.student.examination import Examination
-from swarmtui.lab.student.records import Examine, Progress, Verdict
-from tests.lab.student.mistakes import MISTAKES, VARIANTS, Edits, edited_solution
-from tests.lab.student.programs import loaded
-
-
-class Measurement(NamedTuple):
-    verdict: Verdict
-    search_s: float
-    total_s: float
+from swarmtui.lab.student.runs import Outcome
+from tests.lab.student.mistakes import MISTAKES, edited_solution, stage_of
+from tests.lab.student.programs import examine, search
 
 
-def measure(edits: Edits, seed: int) -> Measurement:
-    shortening_began: list[float] = []
-
-    def note_progress(progress: Progress) -> None:
-        if progress.is_shortening and not shortening_began:
-            shortening_began.append(time.process_time())
-
-    with loaded(edited_solution(edits)) as program:
-        began = time.process_time()
-        verdict = Examination(program, Examine(seed, None), note_progress).verdict()
-        ended = time.process_time()
-    return Measurement(verdict, min([*shortening_began, ended]) - began, ended - began)
-
-
-def summary(values: list[float], digits: int) -> str:
+def summary(values: Sequence[float], digits: int) -> str:
     return f"median {statistics.median(values):.{digits}f}, most {max(values):.{digits}f}"
+
+
+def measure_searches(seeds: range) -> None:
+    seconds: list[float] = []
+    found = 0
+    for name, edits in MISTAKES.items():
+        found_before = found
+        for seed in seeds:
+            began = time.process_time()
+            found += isinstance(search(edited_solution(edits), stage_of(name), seed=seed), Outcome)
+            seconds.append(time.process_time() - began)
+        times = summary(seconds[-len(seeds) :], 2)
+        print(f"{name:32} found {found - found_before} of {len(seeds)}; seconds: {times}", flush=True)
+    print(f"found {found} of {len(seconds)}; seconds until a run fails: {summary(seconds, 2)}")
+
+
+def measure_reports(seed: int) -> None:
+    seconds = []
+    moves = []
+    for name, edits in MISTAKES.items():
+        began = time.process_time()
+        verdict = examine(edited_solution(edits), [stage_of(name)], seed=seed)
+        seconds.append(time.process_time() - began)
+        moves.append(len(verdict.played) - 1)
+        print(f"{name:32} {moves[-1]} moves in {seconds[-1]:.1f} s", flush=True)
+    print(f"moves: {summary(moves, 0)}; seconds until the shortened run: {summary(seconds, 1)}")
+
+
+def measure_solution(seed: int) -> None:
+    began = time.process_time()
+    verdict = examine(edited_solution([]), seed=seed)
+    assert verdict.failure is None
+    print(
+        f"the solution passes {sum(stage.runs for stage in verdict.stages)} runs in {time.process_time() - began:.1f} s"
+    )
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("names", nargs="*", help="mistakes or variants; by default all mistakes and the solution")
     parser.add_argument("--seeds", type=int, default=10)
-    parser.add_argument("--first-seed", type=int, default=1)
     options = parser.parse_args()
-    seeds = range(options.first_seed, options.first_seed + options.seeds)
-    mistakes: list[Measurement] = []
-    for name in options.names or [*MISTAKES, "solution"]:
-        results = [measure((MISTAKES | VARIANTS)[name], seed) for seed in seeds]
-        found = [result for result in results if result.verdict.failure]
-        times = summary([result.total_s for result in results], 1)
-        runs = " ".join("+".join(str(stage.runs) for stage in result.verdict.stages) for result in results)
-        print(f"{name:32} failed {len(found)} of {len(results)}; seconds: {times}; runs: {runs}", flush=True)
-        if name in MISTAKES:
-            mistakes += results
-    found = [result for result in mistakes if result.verdict.failure]
-    if found:
-        print(f"found {len(found)} of {len(mistakes)}")
-        print("seconds until a run fails:", summary([result.search_s for result in found], 2))
-        print("seconds until the report:", summary([result.total_s for result in found], 2))
-        print("moves:", summary([len(result.verdict.played) - 1 for result in found], 0))
+    measure_searches(range(1, options.seeds + 1))
+    measure_reports(seed=1)
+    measure_solution(seed=1)
 
 
 if __name__ == "__main__":

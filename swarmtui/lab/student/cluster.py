@@ -8,7 +8,7 @@ from swarmtui.lab.student.moves import Move, MoveKind, Packet
 from swarmtui.lab.student.program import Program, missing_handler_advice
 from swarmtui.lab.student.properties import Properties
 from swarmtui.lab.student.signs import Signs
-from swarmtui.lab.student.validation import AppliedCommands, Outbox, check_entries, check_state
+from swarmtui.lab.student.validation import AppliedCommands, Outbox, check_disk, check_entries, check_state
 
 HANDLER_OF_MOVE = {
     MoveKind.TIMEOUT: "on_election_timeout",
@@ -149,6 +149,8 @@ class StudentCluster:
                 raise Interruption(FailureKind.NOT_WRITTEN, f"has no handler {name}. {advice}") from None
             raise
         check_state(node)
+        if node.lab_disk is not self.disks[id]:
+            check_disk(node)
         if node.log == self.history.logs[id]:
             return False
         check_entries(node.log, "stores")

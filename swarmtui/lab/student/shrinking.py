@@ -9,7 +9,7 @@ from swarmtui.lab.student.runs import Outcome, Run, replay
 from swarmtui.lab.student.search import Search
 from swarmtui.lab.student.stages import Stage
 
-CALLS_MAX = 300_000  # of the student's handlers; a limit in seconds would make the result depend on the machine
+CALLS_MAX = 120_000  # of the student's handlers; a limit in seconds would make the result depend on the machine
 SHORT_ENOUGH_MOVES = 10
 SMALLEST_SIZE = 3
 MOSTLY_SMALL_SIZES = (3, 3, 3, 5)

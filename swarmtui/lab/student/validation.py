@@ -108,6 +108,19 @@ def check_state(node: Node) -> None:
         _refuse("sets self.log to", node.log, "a list of Entry")
 
 
+def check_disk(node: Node) -> None:
+    """Check what the node has just persisted, which may be a state that it had only within the handler."""
+    disk = node.lab_disk
+    if type(disk.current_term) is not int:
+        _refuse("persists a current_term that is", disk.current_term, "an int")
+    if disk.voted_for is not None and type(disk.voted_for) is not str:
+        _refuse("persists a voted_for that is", disk.voted_for, "a node's ID or None")
+    if list(disk.log) != node.log:
+        check_entries(disk.log, "persists")
+        if not disk.log:
+            _refuse("persists a log that is", [], "a list that begins with Entry(0)")
+
+
 def _refuse(action: str, value: object, wanted: str) -> NoReturn:
     shown = f"the class {value.__name__}" if isinstance(value, type) else reprlib.Repr(maxother=60).repr(value)
     raise Interruption(FailureKind.WRONG_TYPE, f"{action} {shown}. It must be {wanted}.")

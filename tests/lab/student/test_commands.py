@@ -1,0 +1,128 @@
+"""`lab new` and `lab test`, with the real processes in which a student's code runs."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from swarmtui.cli.main import main
+from swarmtui.lab.student import process
+from tests.lab.student.mistakes import MISTAKES, edited_solution
+
+GUIDE = Path(__file__).parents[3] / "docs/guides/own-raft.md"
+START = "self.votes = set()"
+
+
+@pytest.fixture
+def lab(capsys, tmp_path, monkeypatch):
+    """Run a `lab` command, and return its exit code, its output and its errors."""
+    monkeypatch.chdir(tmp_path)
+    return lambda *words: (main(["lab", *words]), *capsys.readouterr())
+
+
+def test_the_skeleton_loads_and_asks_for_its_first_handler(lab):
+    assert lab("new", "my_raft.py")[:2] == (0, "my_raft.py\n")
+    code, report, _ = lab("test", "my_raft.py")
+    assert code == 1
+    assert report in GUIDE.read_text()
+
+
+@pytest.mark.parametrize(
+    ("name", "code", "error"),
+    [("mine.py", 1, "already exists"), ("link.py", 1, "already exists"), ("no/a.py", 1, "cannot write"), ("a", 2, ".py")],
+)
+def test_new_overwrites_nothing(lab, name, code, error):
+    Path("mine.py").write_text("my work")
+    Path("link.py").symlink_to("elsewhere.py")
+    result = lab("new", name)
+    assert result[0] == code
+    assert error in result[2]
+    assert Path("mine.py").read_text() == "my work"
+    assert not Path("elsewhere.py").exists()
+
+
+def test_the_guide_shows_a_real_report(lab):
+    Path("my_raft.py").write_text(edited_solution(MISTAKES["votes-twice"]))
+    code, report, progress = lab("test", "my_raft.py")
+    assert code == 1
+    assert report in GUIDE.read_text()
+    assert "stages: 0 of 3 done" in progress
+
+
+@pytest.mark.slow
+def test_the_order_of_a_set_does_not_depend_on_the_callers_hash_seed(lab, monkeypatch):
+    order = (START, f"{START}; self.peers = tuple(set(self.peers)); self.hash = hash(self.id)")
+    printing = ("self.current_term += 1", "self.current_term += 1; print(self.hash)")
+    Path("a.py").write_text(edited_solution([*MISTAKES["votes-twice"], order, printing]))
+    reports = set()
+    for hash_seed in ("1", "2"):
+        monkeypatch.setenv("PYTHONHASHSEED", hash_seed)
+        reports.add(lab("test", "a.py", "--seed", "7")[1])
+    [report] = reports
+    assert "It prints: " in report
+
+
+@pytest.mark.slow
+def test_seconds_cut_every_stage_short_and_a_pass_is_no_proof(lab):
+    Path("a.py").write_text(edited_solution([]))
+    code, report, _ = lab("test", "a.py", "--seconds", "0.001")
+    assert code == 0
+    assert report.count("cut short by --seconds") == 3
+    assert "no proof" in report
+
+
+@pytest.mark.slow
+def test_each_of_many_files_gets_its_own_verdict(lab):
+    sources = {
+        "votes.py": edited_solution(MISTAKES["votes-twice"]),
+        "exits.py": edited_solution([(START, "import os; os._exit(0)")]),
+        "sleeps.py": edited_solution([(START, "import time; time.sleep(60)")]),
+        "thread.py": edited_solution([(START, "import threading; threading.Timer(1, print).start()")]),
+        "syntax.py": "class Raft(",
+    }
+    for name, source in sources.items():
+        Path(name).write_text(source)
+    code, output, _ = lab("test", *sources, "missing.py", "--format", "json")
+    results = [json.loads(line) for line in output.splitlines()]
+    assert code == 2
+    assert [(result["file"], result["result"], result["failure"]["name"]) for result in results] == [
+        ("votes.py", "failed", "Election Safety"),
+        ("exits.py", "failed", "No result"),
+        ("sleeps.py", "failed", "Exception"),
+        ("thread.py", "failed", "Exception"),
+        ("syntax.py", "does not load", "Does not load"),
+        ("missing.py", "does not load", "Does not load"),
+    ]
+    assert results[0]["run"]["first_wrong_move"] == results[0]["run"]["remarks"][0]["move"]
+    assert "calls time.sleep" in results[2]["failure"]["detail"]
+    code, table, _ = lab("test", "votes.py", "exits.py")
+    assert code == 1
+    assert [line.split()[:3] for line in table.splitlines()] == [
+        ["FILE", "RESULT", "STAGES"],
+        ["votes.py", "failed", "none"],
+        ["exits.py", "failed", "none"],
+    ]
+
+
+@pytest.mark.slow
+def test_code_that_waits_forever_is_ended(lab, monkeypatch):
+    monkeypatch.setattr(process, "SILENCE_S_MAX", 0.5)
+    Path("a.py").write_text(edited_solution([(START, "import queue; queue.Queue().get()")]))
+    code, report, _ = lab("test", "a.py")
+    assert code == 1
+    assert "Your code has not returned" in report
+
+
+@pytest.mark.parametrize("words", [("--seconds", "0"), ("--seconds", "nan"), ("--seed", "x")])
+def test_an_invalid_option_is_refused(lab, words):
+    assert lab("test", "a.py", *words)[0] == 2
+
+
+def test_check_runs_no_python(lab):
+    Path("a.py").write_text("open('ran', 'w')")
+    Path("run.lab").write_text("# A run of a.py\ntimeout n1")
+    code, _, error = lab("check", "a.py")
+    assert code == 2
+    assert "swarmtui lab test a.py" in error
+    assert lab("check", "run.lab")[0] == 0
+    assert not Path("ran").exists()
