@@ -29,6 +29,7 @@ class Player:
         self._delay_chance = draw.choice((0, 0, 0.1, 0.3))  # that a message of an exchange stays in flight
         self._copy_chance = draw.choice((0, 0.3, 1))  # that a copy of a delivered message stays in flight
         self._late_reply_chance = draw.choice((0, 0.5, 1))  # that a new leader gets late replies at once
+        self._leader_timeout_chance = draw.choice((0, 0, 1))  # that a new leader's election timer expires at once
         # In half of the runs two rivals take turns to lead, so that each meets what is left of its own earlier terms.
         self._rivals = itertools.cycle(draw.sample(cluster.ids, 2)) if draw.random() < 0.5 else None
 
@@ -118,6 +119,8 @@ class Player:
             self._replicate(id)
         if not self._elect(id) and not self._elect(id):  # the first try may only teach it the current term
             return
+        if self._draw.random() < self._leader_timeout_chance:
+            self._cluster.try_move(MoveKind.TIMEOUT, id)
         if self._stage.has_writes:
             for _ in range(self._draw.choice((0, 1, 1, 2, 3))):
                 self._cluster.try_move(MoveKind.WRITE, id)
