@@ -18,6 +18,7 @@ from swarmtui.commands.framework.follow_ups import (
     OpenDockerConsole,
     OpenLab,
     OpenLesson,
+    OpenOwnRaft,
     OpenReplay,
     WriteSkeleton,
 )
@@ -25,10 +26,11 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.options.share import share_address
 from swarmtui.commands.selection.project import selecting_options
 from swarmtui.interpreter.exit_codes import DONE
+from swarmtui.interpreter.formats import Style
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.exception_groups import primary_error
 lazy from swarmtui.cli.lab import run_lab
-lazy from swarmtui.cli.lab_student import run_test, write_skeleton
+lazy from swarmtui.cli.lab_student import open_own_raft, run_test, write_skeleton
 lazy from swarmtui.cli.lesson import open_lesson
 lazy from swarmtui.console.record import record, record_docker
 lazy from swarmtui.console.replay_app import replay
@@ -57,10 +59,12 @@ def run_follow_up(command: Command, context: Context, arguments: Arguments, term
                 return _open_lesson(context, request, terminal, share)
             if isinstance(request, ListLab | OpenLab):
                 return run_lab(context, request, share)
+            if isinstance(request, OpenOwnRaft):
+                return open_own_raft(context, request, share)
             if isinstance(request, WriteSkeleton):
                 return write_skeleton(context, request)
             if isinstance(request, ExamineRafts):
-                return run_test(context, request)
+                return run_test(context, request, is_for_people=terminal.form.style is Style.TABLE)
             if isinstance(request, OpenConsole):
                 return _open_console(request, command, context, share, run)
     except CommandFailed as error:

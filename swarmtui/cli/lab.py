@@ -8,6 +8,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import ListLab, OpenLab
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Row
 from swarmtui.interpreter.exit_codes import DONE, FAILED
+from swarmtui.lab.base_run import BaseRun
 from swarmtui.lab.challenges import CHALLENGES
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import LabRun
@@ -43,6 +44,11 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     # beginning. A saved run has none, and opens after its last move.
     if run.page_start_positions:
         run.go_to(0)
+    return show_run(context, run, share)
+
+
+def show_run(context: Context, run: BaseRun, share: Share | None) -> int:
+    """Show the run on the screen until the user leaves, and return the exit code."""
     app = LabApp(run)
     app.share = share
     run_on_terminal(app)

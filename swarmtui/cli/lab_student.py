@@ -1,19 +1,26 @@
-"""`lab new` and `lab test`: writes the skeleton of a student's Raft, and tests students' files."""
+"""Writes the skeleton of a student's Raft, tests students' files, and opens one on the screen."""
 
 import shlex
 from importlib import resources
+from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.framework.follow_ups import ExamineRafts, WriteSkeleton
+from swarmtui.commands.framework.follow_ups import ExamineRafts, OpenOwnRaft, WriteSkeleton
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row, WaitProgress
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.interpreter.exit_codes import DONE, FAILED, USAGE
+from swarmtui.lab.script import Script, find_script
 from swarmtui.lab.student.batch import examine_files
 from swarmtui.lab.student.failures import FailureKind
 from swarmtui.lab.student.records import Examine, Progress, StageStatus, Verdict
-from swarmtui.lab.student.report import report_text, report_value
+from swarmtui.lab.student.report import found_script, report_text, report_value
 from swarmtui.lab.student.stages import STAGES
+lazy from swarmtui.cli.lab import show_run
+lazy from swarmtui.lab.student_run import StudentRun
+
+if TYPE_CHECKING:
+    from swarmtui.console.share.presenter import Share
 
 COLUMNS = (
     Column("FILE", "file"),
@@ -41,17 +48,46 @@ def write_skeleton(context: Context, request: WriteSkeleton) -> int:
     return DONE
 
 
-def run_test(context: Context, request: ExamineRafts) -> int:
+def open_own_raft(context: Context, request: OpenOwnRaft, share: Share | None) -> int:
+    """Open the lab on a student's file, and return the exit code. Raises CommandFailed."""
+    if not context.place.can_show_console:
+        raise CommandFailed(
+            f"the lab needs a terminal; without one, use: swarmtui lab test {shlex.quote(request.file)}"
+        )
+    directory = context.place.working_directory
+    script = Script() if request.saved_run is None else find_script(request.saved_run, directory)
+    if script.rule or script.without:
+        raise WrongUsage(f"{script.name} is about a rule of swarmtui's own Raft; open it without {request.file}")
+    if request.node_count is not None:
+        script = script.with_setting("nodes", request.node_count)
+    with StudentRun(directory / request.file, request.file, script) as run:
+        run.go_to_first_wrong_step()
+        return show_run(context, run, share)
+
+
+def run_test(context: Context, request: ExamineRafts, *, is_for_people: bool) -> int:
     """Test the files, print a report for one file or a table for several, and return the exit code."""
     verdicts = _wait_for_verdicts(context, request)
     if len(verdicts) == 1:
-        report = (request.files[0], request.seed, verdicts[0])
-        context.out.show(Document(report_value(*report), report_text(*report)))
-        return _exit_code(verdicts[0])
+        [name] = request.files
+        [verdict] = verdicts
+        context.out.show(Document(report_value(name, request.seed, verdict), report_text(name, request.seed, verdict)))
+        if is_for_people and context.place.can_show_console and _has_run_to_show(verdict):
+            with StudentRun(context.place.working_directory / name, name, found_script(name, verdict)) as run:
+                run.go_to_first_wrong_step()
+                return show_run(context, run, None) or FAILED
+        return _exit_code(verdict)
     rows = [_row(name, request.seed, verdict) for name, verdict in zip(request.files, verdicts, strict=True)]
     context.out.show(Listing(COLUMNS, rows, quiet="file"))
     context.out.show(Note("a pass is no proof; to see the run in which a file fails, test that file alone"))
     return max(map(_exit_code, verdicts))
+
+
+def _has_run_to_show(verdict: Verdict) -> bool:
+    """Whether the screen can add to the report. It cannot if the nodes do not start, or if code is only missing."""
+    return (
+        len(verdict.played) > 1 and verdict.failure is not None and verdict.failure.kind is not FailureKind.NOT_WRITTEN
+    )
 
 
 def _exit_code(verdict: Verdict) -> int:

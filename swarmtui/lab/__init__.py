@@ -6,11 +6,20 @@
     judge       runs the simulator's invariant checks and names each violation
     journal     turns what the nodes do into steps, as real managers report them
     cluster     the nodes and the messages in flight
-    moves       parses and performs moves
+    syntax      parses a move
+    moves       performs a move
     script      the text format of scenes (`scenes/`) and saved runs
     challenges  goals, hints and grading
-    run         a list of moves that can be played forwards and backwards
+    base_run    a list of moves that can be played forwards and backwards
+    run         such a run on the core
     screen/     the Textual application
+
+A student's own Raft can take the place of the core:
+
+    kit              the classes that a student's file imports; the only public module here
+    student/         tests that file, in a process of its own
+    student_journal  turns what its nodes do into steps
+    student_run      a run on that file
 
 Only `cli` may import this package, so a real node cannot run without a rule.
 """

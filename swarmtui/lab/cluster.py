@@ -48,6 +48,8 @@ class LabCluster:
         self.client = LabClient()
         self.judge = Judge(self.nodes, self.client)
         self.in_flight: dict[int, AnyMessage] = {}
+        self.move_number = 0  # of the move that is being played
+        self.sending_moves: dict[int, int] = {}  # the number of the move that sent each message
         self.separated: set[str] = set()
         self.journal = Journal()
         self.results: list[str] = []
@@ -72,6 +74,7 @@ class LabCluster:
         """Put a message in flight and return its number."""
         self._sent += 1
         self.in_flight[self._sent] = message
+        self.sending_moves[self._sent] = self.move_number
         return self._sent
 
     def drop_message(self, message: AnyMessage, cause: str) -> str:

@@ -12,6 +12,7 @@ import attrs
 
 from swarmtui.lab.client import LabClient, LabRequest, RequestOutcome
 from swarmtui.lab.node import LabNode
+from swarmtui.lab.student.failures import FailureKind
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.sim.nodes.invariants import Observer
 
@@ -28,7 +29,7 @@ class Harm(enum.StrEnum):
 class Violation:
     """A violation as it is shown. `term` is set only for two leaders, and is the term that they share."""
 
-    harm: Harm
+    harm: Harm | FailureKind  # the second for a student's code
     detail: str
     term: object = None
 
@@ -42,7 +43,7 @@ class Judge:
 
     def __init__(self, nodes: Mapping[str, LabNode], client: LabClient) -> None:
         self.observer = Observer(nodes)
-        self.violations: dict[Harm, Violation] = {}
+        self.violations: dict[Harm | FailureKind, Violation] = {}
         self._nodes = nodes
         self._client = client
 

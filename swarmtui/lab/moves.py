@@ -1,40 +1,34 @@
-"""Parses and performs moves. Each returns a sentence about what happened; an invalid move changes nothing."""
+"""Performs moves on the Raft core. Each returns a sentence about what happened; an invalid move changes nothing."""
 
-import re
 from collections.abc import Callable, Mapping
 
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.lab.client import LabRequest, RequestOutcome
 from swarmtui.lab.cluster import LabCluster
 from swarmtui.lab.node import LabNode
-from swarmtui.parsing.suggestions import did_you_mean
+from swarmtui.lab.syntax import (
+    SETTLE_MESSAGES_MAX,
+    InvalidMove,
+    MessageLabel,
+    Timer,
+    check_node,
+    check_value,
+    find_message,
+    parse_move,
+)
 from swarmtui.raft.effects import ReadRefused, Refused
 from swarmtui.raft.inputs import Proposed, ReadAsked
 from swarmtui.raft.leader import Leader
 from swarmtui.steps.step import Cause
 
-SETTLE_MESSAGES_MAX = 1000
 SETTLE_RESULTS_MAX = 3  # how many results a `settle` move reports at most
-VALUE_LETTERS_MAX = 4
-
-
-class InvalidMove(Exception):
-    """The move is malformed, or impossible in the current state."""
+CALM_MOVES_MAX = 1000
 
 
 def perform(cluster: LabCluster, move: str) -> str:
     """Perform a move such as `timeout n1`, and return a sentence about what happened. Raises InvalidMove."""
-    name, *words = move.split()
-    if name not in MOVES:
-        advice = did_you_mean(name, MOVES) or f"use one of {', '.join(MOVES)}"
-        raise InvalidMove(f"unknown move {name!r}; {advice}")
-    handler, usage = MOVES[name]
-    parameters = usage.split()
-    required_count = sum(not parameter.startswith("[") for parameter in parameters)
-    has_too_many = len(words) > len(parameters) and "..." not in usage
-    if len(words) < required_count or has_too_many:
-        raise InvalidMove(f"usage: {name} {usage}".rstrip())
-    sentence = handler(cluster, *words)
+    name, words = parse_move(move)
+    sentence = MOVES[name](cluster, *words)
     cluster.judge.check_last_write_survives()
     return sentence
 
@@ -70,8 +64,7 @@ def _lags_behind(peer: LabNode, leader: LabNode) -> bool:
 
 
 def _find_node(cluster: LabCluster, id: str) -> LabNode:
-    if id not in cluster.nodes:
-        raise InvalidMove(f"unknown node {id!r}; the nodes are {', '.join(cluster.nodes)}")
+    check_node(id, cluster.nodes)
     return cluster.nodes[id]
 
 
@@ -83,11 +76,11 @@ def _find_running_node(cluster: LabCluster, id: str) -> LabNode:
 
 
 def _find_message(cluster: LabCluster, selector: str) -> int:
-    """Find a message by its number, or the oldest one on a path such as n1>n2."""
-    for number, message in cluster.in_flight.items():
-        if selector in (str(number), f"{message.source}>{message.target}"):
-            return number
-    raise InvalidMove(f"no message {selector!r} is in flight")
+    labels = (
+        MessageLabel(number, message.source, message.target, cluster.sending_moves[number])
+        for number, message in cluster.in_flight.items()
+    )
+    return find_message(selector, labels)
 
 
 def message_name(cluster: LabCluster, number: int) -> str:
@@ -113,7 +106,9 @@ def _drop(cluster: LabCluster, selector: str) -> str:
 
 def _duplicate(cluster: LabCluster, selector: str) -> str:
     number = _find_message(cluster, selector)
-    return f"Message {cluster.enqueue(cluster.in_flight[number])} is a copy of message {number}."
+    copy = cluster.enqueue(cluster.in_flight[number])
+    cluster.sending_moves[copy] = cluster.sending_moves[number]
+    return f"Message {copy} is a copy of message {number}."
 
 
 def _deliver_all_messages(cluster: LabCluster) -> str:
@@ -127,8 +122,37 @@ def _deliver_all_messages(cluster: LabCluster) -> str:
     return " ".join([f"Delivered {count} messages.", *cluster.results[-SETTLE_RESULTS_MAX:]])
 
 
-def _expire_timer(cluster: LabCluster, id: str) -> str:
+def _calm(cluster: LabCluster, write: str = "") -> str:
+    """End the faults, but start only a majority. Then play until a leader has all running nodes up to date."""
+    _drop(cluster, "all")
+    if cluster.separated:
+        _heal_partition(cluster)
+    for id, node in cluster.nodes.items():
+        running_count = sum(other.core is not None for other in cluster.nodes.values())
+        if node.core is None and running_count <= len(cluster.nodes) // 2:
+            _restart(cluster, id)
+        elif node.is_stalled:
+            _sync_disk(cluster, id)
+    _play_default_moves(cluster)
+    leaders = [node for node in cluster.nodes.values() if node.is_leader]
+    if write and leaders:
+        _write(cluster, max(leaders, key=lambda node: node.running_core.term).id)
+        _play_default_moves(cluster)
+    return " ".join(["Time passes on a good network.", *cluster.results[-SETTLE_RESULTS_MAX:]])
+
+
+def _play_default_moves(cluster: LabCluster) -> None:
+    for _ in range(CALM_MOVES_MAX):
+        move = default_next_move(cluster)
+        if not move:
+            return
+        perform(cluster, move)
+
+
+def _expire_timer(cluster: LabCluster, id: str, wanted_timer: str = "") -> str:
     node = _find_running_node(cluster, id)
+    if wanted_timer == (Timer.ELECTION if node.is_leader else Timer.HEARTBEAT):
+        raise InvalidMove(f"{id} has no {wanted_timer} timer in its role")
     if node.is_leader:
         timer = "heartbeat"
         result = "sends an empty AppendEntries to every other node"
@@ -143,8 +167,7 @@ def _expire_timer(cluster: LabCluster, id: str) -> str:
 
 def _write(cluster: LabCluster, id: str, value: str = "") -> str:
     node = _find_running_node(cluster, id)
-    if not re.fullmatch("[A-Za-z0-9]*", value) or len(value) > VALUE_LETTERS_MAX:
-        raise InvalidMove(f"invalid value {value!r}: use at most {VALUE_LETTERS_MAX} letters or digits")
+    check_value(value)
     request = LabRequest(id, is_write=True, value=value or cluster.client.next_value())
     proposal = Proposed(cluster.client.add(request), node.running_core.term, (request.value.encode(),))
     for effect in cluster.take_step(node, Cause.WRITE, proposal).effects:
@@ -225,19 +248,19 @@ def _sync_disk(cluster: LabCluster, id: str) -> str:
     return f"{id}'s disk syncs its pending writes and works normally again."
 
 
-MOVES: Mapping[str, tuple[Callable[..., str], str]] = {
-    "deliver": (_deliver, "MESSAGE"),
-    "drop": (_drop, "MESSAGE|all"),
-    "duplicate": (_duplicate, "MESSAGE"),
-    "settle": (_deliver_all_messages, ""),
-    "timeout": (_expire_timer, "NODE"),
-    "write": (_write, "NODE [VALUE]"),
-    "read": (_read, "NODE"),
-    "crash": (_crash, "NODE"),
-    "restart": (_restart, "NODE"),
-    "partition": (_partition, "NODE..."),
-    "heal": (_heal_partition, ""),
-    "stall": (_stall_disk, "NODE"),
-    "sync": (_sync_disk, "NODE"),
+MOVES: Mapping[str, Callable[..., str]] = {
+    "deliver": _deliver,
+    "drop": _drop,
+    "duplicate": _duplicate,
+    "settle": _deliver_all_messages,
+    "calm": _calm,
+    "timeout": _expire_timer,
+    "write": _write,
+    "read": _read,
+    "crash": _crash,
+    "restart": _restart,
+    "partition": _partition,
+    "heal": _heal_partition,
+    "stall": _stall_disk,
+    "sync": _sync_disk,
 }
-"""The handler and the parameters of each move."""

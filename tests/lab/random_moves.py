@@ -3,8 +3,9 @@
 import random
 from contextlib import suppress
 
-from swarmtui.lab.moves import InvalidMove, default_next_move
+from swarmtui.lab.moves import default_next_move
 from swarmtui.lab.run import LabRun
+from swarmtui.lab.syntax import InvalidMove
 
 
 def make_random_move(run: LabRun, rng: random.Random) -> None:

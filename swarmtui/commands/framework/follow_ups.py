@@ -74,6 +74,15 @@ class OpenLab(FollowUp):
 
 
 @attrs.frozen
+class OpenOwnRaft(FollowUp):
+    """Open the lab on a student's file, with the moves of a saved run if one is named."""
+
+    file: str
+    saved_run: str | None
+    node_count: str | None  # the text of --nodes, not yet validated
+
+
+@attrs.frozen
 class WriteSkeleton(FollowUp):
     """Write the skeleton of a student's Raft to a new file."""
 

@@ -3,7 +3,8 @@
 import re
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, flag, option, positional
-from swarmtui.commands.framework.follow_ups import ExamineRafts, ListLab, OpenLab, WriteSkeleton
+from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.commands.framework.follow_ups import ExamineRafts, ListLab, OpenLab, OpenOwnRaft, WriteSkeleton
 from swarmtui.commands.options.share import SHARE_OPTIONS
 from swarmtui.objects.notations import parse_count
 
@@ -17,7 +18,8 @@ def parse_search_seconds(text: str) -> float:
 WITHOUT = option("--without", "Switch off one of the rules that lab ls lists", metavar="RULE")
 SCENE_HELP = "A scene or challenge from lab ls, or a script file"
 NODES = option("--nodes", "Number of nodes, from 3 (the default) to 5", metavar="N")
-SCENE = positional("scene", SCENE_HELP, required=False, completes=Completes.FILE)
+SCENE = positional("scene", f"{SCENE_HELP}, or your own Raft in a .py file", required=False, completes=Completes.FILE)
+RUN = positional("run", "A saved run to play on your own Raft", required=False, completes=Completes.FILE)
 SEED = option("--seed", "Choose other random runs", metavar="N", default="1", reader=parse_count)
 SECONDS = option(
     "--seconds", "Cut the search in each file short after this time", metavar="N", reader=parse_search_seconds
@@ -25,7 +27,15 @@ SECONDS = option(
 
 
 async def run_lab(context: Context, arguments: Arguments) -> None:
-    context.follow_up = OpenLab(arguments.get(SCENE), arguments.get(WITHOUT), arguments.get(NODES))
+    scene = arguments.get(SCENE)
+    if scene is not None and scene.endswith(".py"):
+        if arguments.get(WITHOUT) is not None:
+            raise WrongUsage("--without does not apply to your own Raft; remove the rule from your file instead")
+        context.follow_up = OpenOwnRaft(scene, arguments.get(RUN), arguments.get(NODES))
+    elif arguments.get(RUN) is not None:
+        raise WrongUsage("a saved run can follow only a Python file, as in: swarmtui lab my_raft.py run.lab")
+    else:
+        context.follow_up = OpenLab(scene, arguments.get(WITHOUT), arguments.get(NODES))
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
@@ -50,11 +60,17 @@ COMMANDS: tuple[Command, ...] = (
         summary="Step through simulated Raft, message by message",
         detail="Needs no cluster. Deliver or drop each message, crash nodes, step back, "
         "and switch off a safety rule to see what it prevents. Press ? for the keys.",
-        parameters=(WITHOUT, NODES, *SHARE_OPTIONS, SCENE),
+        parameters=(WITHOUT, NODES, *SHARE_OPTIONS, SCENE, RUN),
         run=run_lab,
         needs=Needs.NOTHING,
         in_console=False,
-        examples=("lab", "lab figure-8", "lab power-cut --without sync-before-reply", "lab break-read-quorum"),
+        examples=(
+            "lab",
+            "lab figure-8",
+            "lab power-cut --without sync-before-reply",
+            "lab break-read-quorum",
+            "lab my_raft.py",
+        ),
     ),
     Command(
         name=("lab", "ls"),

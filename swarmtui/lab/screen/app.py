@@ -1,6 +1,7 @@
 """The lab's Textual application: turns keys and clicks into moves."""
 
 import asyncio
+import shlex
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -24,16 +25,20 @@ from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_files import unused_paths
 from swarmtui.console.theme_switcher import ThemeSwitcher
 from swarmtui.console.theming import VARIABLE_DEFAULTS
+from swarmtui.lab.base_run import BaseRun
 from swarmtui.lab.challenges import CHALLENGES
-from swarmtui.lab.moves import InvalidMove, default_next_move, message_name
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.keys import ADVICE_FOR_OTHER_KEYS, HELP, KEY_OF_SHOWN, KEYS, draw_keys
 from swarmtui.lab.screen.layout import draw_body, draw_header
+from swarmtui.lab.screen.student import step_page
 from swarmtui.lab.screen.view import LabView
 from swarmtui.lab.script import Script, find_script
+from swarmtui.lab.student_run import StudentRun
+from swarmtui.lab.syntax import InvalidMove
 from swarmtui.steps.passages import is_landmark
 
+ONLY_FOR_OWN_RAFT = "This key is for a Raft of your own. Begin one with: swarmtui lab new my_raft.py"
 RUN_INTERVALS_S = (0.15, 0.3, 0.6, 1.2, 2.4)
 
 
@@ -112,7 +117,7 @@ class LabApp(ShareableApp):
     TITLE = "swarmtui lab"
     ENABLE_COMMAND_PALETTE = False
 
-    def __init__(self, run: LabRun) -> None:
+    def __init__(self, run: BaseRun) -> None:
         super().__init__()
         self.lab = LabView(run)
         self.speaks_ascii = needs_ascii()
@@ -155,7 +160,7 @@ class LabApp(ShareableApp):
                 canvas.redraw()
 
     @contextmanager
-    def redraw_after_change(self, *, pause: bool = False, is_stepping: bool = True) -> Iterator[LabRun]:
+    def redraw_after_change(self, *, pause: bool = False, is_stepping: bool = True) -> Iterator[BaseRun]:
         """Redraw after the block, and show an InvalidMove that it raises as a notice.
 
         Automatic play stops if `pause` is set, if the violations change, or if a move is invalid. `is_stepping` is the
@@ -173,7 +178,7 @@ class LabApp(ShareableApp):
             pause = True
         if pause or lab.run.violations != violations:
             lab.is_running = False
-        lab.cursor = max(0, min(lab.cursor, len(lab.run.cluster.in_flight) - 1))
+        lab.cursor = max(0, min(lab.cursor, len(lab.run.in_flight) - 1))
         self.redraw()
 
     # ---- selecting ----
@@ -187,15 +192,15 @@ class LabApp(ShareableApp):
         if number == self.lab.selected_message and not self.lab.is_paging:
             self.action_apply_to_message("deliver")
         else:
-            self.action_move_cursor(list(self.lab.run.cluster.in_flight).index(number) - self.lab.cursor)
+            self.action_move_cursor(list(self.lab.run.in_flight).index(number) - self.lab.cursor)
 
     def action_select_node(self, id: str) -> None:
         with self.redraw_after_change() as run:
-            if id in run.cluster.nodes:
+            if id in run.ids:
                 self.lab.node = id
 
     def action_next_node(self, steps: int) -> None:
-        ids = list(self.lab.run.cluster.nodes)
+        ids = self.lab.run.ids
         self.action_select_node(ids[(ids.index(self.lab.node) + steps) % len(ids)])
 
     # ---- moves ----
@@ -208,19 +213,21 @@ class LabApp(ShareableApp):
         if self.lab.selected_message is None:
             self.show_notice("No messages are in flight. Press T to expire the selected node's timer.")
         else:
-            self.action_make_move(f"{verb} {message_name(self.lab.run.cluster, self.lab.selected_message)}")
+            self.action_make_move(f"{verb} {self.lab.run.message_name(self.lab.selected_message)}")
 
     def action_apply_to_node(self, verb: str) -> None:
         self.action_make_move(f"{verb} {self.lab.node}")
 
     def action_toggle_disk_stall(self) -> None:
-        self.action_apply_to_node("sync" if self.lab.run.cluster.nodes[self.lab.node].is_stalled else "stall")
+        run = self.lab.run
+        is_stalled = isinstance(run, LabRun) and run.cluster.nodes[self.lab.node].is_stalled
+        self.action_apply_to_node("sync" if is_stalled else "stall")
 
     def action_partition(self) -> None:
         """Move the selected node to the other side of the partition. Heal it if that leaves one side empty."""
-        cluster = self.lab.run.cluster
-        side = sorted(cluster.separated ^ {self.lab.node})
-        if 0 < len(side) < len(cluster.nodes):
+        run = self.lab.run
+        side = sorted(run.separated ^ {self.lab.node})
+        if 0 < len(side) < len(run.ids):
             self.action_make_move(f"partition {' '.join(side)}")
         else:
             self.action_make_move("heal")
@@ -239,12 +246,12 @@ class LabApp(ShareableApp):
         if remaining := len(run.steps) - run.position:
             with self.redraw_after_change(pause=remaining == 1):
                 run.go_to(run.position + 1)
-        elif move := default_next_move(run.cluster):
+        elif move := run.default_next_move():
             self.action_make_move(move)
 
-    def action_step(self, moves: int) -> None:
+    def action_step(self, direction: int) -> None:
         with self.redraw_after_change(pause=True) as run:
-            run.go_to(run.position + moves)
+            run.step(direction)
 
     def action_pace(self, slower_steps: int) -> None:
         position = RUN_INTERVALS_S.index(self.lab.interval_s) + slower_steps
@@ -279,7 +286,9 @@ class LabApp(ShareableApp):
 
     def action_toggle_rule(self) -> None:
         script = self.lab.run.script
-        if script.challenge:
+        if isinstance(self.lab.run, StudentRun):
+            self.show_notice("To try your Raft without a rule, edit the file and press L.")
+        elif script.challenge:
             self.show_notice(f"This challenge is always played without {script.without}.")
         elif script.without:
             self._switch_rule_off("")
@@ -291,8 +300,9 @@ class LabApp(ShareableApp):
 
     def _switch_rule_off(self, rule: str | None) -> None:
         """Replay the run without `rule`, or with all rules for "". None means that the menu was dismissed."""
-        if rule is not None:
-            with self.redraw_after_change(pause=True, is_stepping=self.lab.is_stepping) as run:
+        run = self.lab.run
+        if rule is not None and isinstance(run, LabRun):
+            with self.redraw_after_change(pause=True, is_stepping=self.lab.is_stepping):
                 self.lab.result_before_switch = run.replay_without_rule(rule)
 
     def action_hint(self) -> None:
@@ -300,8 +310,19 @@ class LabApp(ShareableApp):
         with self.redraw_after_change(is_stepping=self.lab.is_stepping) as run:
             if run.challenge:
                 self.lab.hint = (self.lab.hint + 1) % (len(run.challenge.hints) + 1)
-            if not run.challenge or run.cluster.separated:
+            if not run.challenge or run.separated:
                 self.lab.notice = "H heals the partition."
+
+    def action_load_again(self) -> None:
+        with self.redraw_after_change(pause=True, is_stepping=self.lab.is_stepping) as run:
+            self.lab.notice = run.load_again() if isinstance(run, StudentRun) else ONLY_FOR_OWN_RAFT
+
+    def action_show_step(self) -> None:
+        run = self.lab.run
+        if isinstance(run, StudentRun):
+            self.push_screen(TextPage(f"Move {run.position}", step_page(run), ascii_only=self.speaks_ascii))
+        else:
+            self.show_notice(ONLY_FOR_OWN_RAFT)
 
     def action_advise(self, keys: str) -> None:
         self.show_notice(ADVICE_FOR_OTHER_KEYS[keys])
@@ -320,7 +341,9 @@ class LabApp(ShareableApp):
                 self.lab = LabView(run, interval_s=self.lab.interval_s)
                 self.redraw()
 
-        if self._confirm_discard("n"):
+        if isinstance(self.lab.run, StudentRun):
+            self.show_notice("The scenes and challenges use swarmtui's own Raft. Open them with: swarmtui lab")
+        elif self._confirm_discard("n"):
             self.push_screen(Menu("Scenes and challenges", choices), open_choice)
 
     def action_save(self) -> None:
@@ -333,7 +356,8 @@ class LabApp(ShareableApp):
             self.show_notice(f"Cannot save {path}: {error.strerror}")
         else:
             self.saved_scripts[path] = run.text()
-            self.show_notice(f"Saved. Open it with: swarmtui lab {path}")
+            files = [run.script.name, str(path)] if isinstance(run, StudentRun) else [str(path)]
+            self.show_notice(f"Saved. Open it with: swarmtui lab {shlex.join(files)}")
 
     def _confirm_discard(self, key: str) -> bool:
         """Return whether the run may be discarded.

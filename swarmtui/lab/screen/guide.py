@@ -4,9 +4,9 @@ from swarmtui.console.drawing.caption import caption_frame, wrap_paragraph
 from swarmtui.console.drawing.ink import PLAIN, Line, Span
 from swarmtui.console.raft_screen.block import Block
 from swarmtui.explain.explanation import join_names
+from swarmtui.lab.base_run import BaseRun, Played
 from swarmtui.lab.challenges import Challenge
 from swarmtui.lab.rules import RULES
-from swarmtui.lab.run import LabRun, Played
 from swarmtui.lab.screen.view import LabView
 
 WELCOME = (
@@ -30,7 +30,7 @@ def draw_guide(view: LabView, width: int, rows_max: int) -> Block:
     return Block(width, caption_frame(rows[:rows_max], width, title, _on_off_badge(run), _next_key_hint(view), move))
 
 
-def _title(run: LabRun) -> str:
+def _title(run: BaseRun) -> str:
     if run.challenge:
         return "Challenge"
     if not run.page_start_positions or run.scripted_move_count < run.position:
@@ -39,7 +39,7 @@ def _title(run: LabRun) -> str:
     return f"Page {page}/{len(run.page_start_positions)}" if page else "Scene"
 
 
-def _on_off_badge(run: LabRun) -> list[Span]:
+def _on_off_badge(run: BaseRun) -> list[Span]:
     script = run.script
     name = script.without or script.rule
     if not name:
@@ -117,7 +117,7 @@ def _describe_stops(view: LabView) -> str:
     return f"{join_names(names)} noticed the damage and stopped." if names else ""
 
 
-def _compare_runs(run: LabRun, earlier_result: Played, width: int) -> list[Line]:
+def _compare_runs(run: BaseRun, earlier_result: Played, width: int) -> list[Line]:
     """Show the result of one move before the rule was switched (`earlier_result`) above its result now."""
     now, before = ("OFF", "ON") if run.script.without else ("ON", "OFF")
     return [

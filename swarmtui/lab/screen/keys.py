@@ -6,7 +6,9 @@ from typing import NamedTuple
 from swarmtui.console.drawing.bars import KeyHint, key_row
 from swarmtui.console.drawing.ink import Line
 from swarmtui.console.raft_screen.signs import SIGNS
+from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.view import LabView
+from swarmtui.lab.student_run import StudentRun
 
 
 class LabKey(NamedTuple):
@@ -47,6 +49,8 @@ KEYS = (
     LabKey("home", "Home", "go_to_start", "Go back to the start"),
     LabKey("o", "o", "toggle_rule", "Switch a rule off or on, and go back to where the two runs part"),
     LabKey("h", "h", "hint", "Show a challenge's next hint"),
+    LabKey("L", "L", "load_again", "Load your own Raft again after an edit, and replay the moves with it"),
+    LabKey("O", "O", "show_step", "Open its step: all variables and output, and the lines that ran"),
     LabKey("n", "n", "menu", "Open a scene or challenge"),
     LabKey("s", "s", "save", "Save the moves so far as a script"),
     LabKey("t", "t", "theme", "Switch to the next theme"),
@@ -74,7 +78,10 @@ PERMANENT_HINTS = (("?", "help"), ("q", "quit"))
 
 
 def draw_keys(view: LabView, width: int) -> Line:
-    hints = _page_keys(view) if view.is_paging else _move_keys(view)
+    if isinstance(view.run, StudentRun):
+        hints = _student_keys(view, view.run)
+    else:
+        hints = _page_keys(view) if view.is_paging else _move_keys(view)
     return key_row(list(hints)[:HINTS_MAX], PERMANENT_HINTS, width)
 
 
@@ -93,6 +100,7 @@ def _page_keys(view: LabView) -> Iterator[KeyHint]:
 def _move_keys(view: LabView) -> Iterator[KeyHint]:
     """Yield the keys for making moves, the most useful first."""
     run = view.run
+    assert isinstance(run, LabRun)
     node = run.cluster.nodes[view.node]
     if view.is_running:
         yield "space", "pause"
@@ -117,3 +125,25 @@ def _move_keys(view: LabView) -> Iterator[KeyHint]:
             yield "T", f"timeout {node.id}"
         yield from (("tab", "node"), ("K", "kill"), network_hint)
     yield ("←", "back") if run.position else ("n", "scenes")
+
+
+def _student_keys(view: LabView, run: StudentRun) -> Iterator[KeyHint]:
+    if view.is_running:
+        yield "space", "pause"
+    has_later_steps = run.position < len(run.steps) or run.hidden_steps
+    if has_later_steps:
+        yield "→", "forward"
+    if run.position:
+        yield "←", "back"
+    if not has_later_steps and not run.violations:
+        if run.in_flight:
+            yield "enter", "deliver"
+        elif run.nodes[view.node].role is None:
+            yield "R", f"start {view.node}"
+        else:
+            yield "T", "heartbeat" if view.node in run.leaders else f"timeout {view.node}"
+    yield from (("L", "load edits"), ("O", "open step"))
+    if has_later_steps:
+        yield "PgDn", "end"
+    elif not run.violations:
+        yield ("W", f"write to {view.node}") if view.node in run.leaders else ("tab", "node")

@@ -8,11 +8,14 @@ from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import PLAIN, Line, Pen, one_line, shorten, term_ink
 from swarmtui.console.raft_screen.block import Block
 from swarmtui.console.raft_screen.layout import EDGE_ROWS, draw_raft_screen
+from swarmtui.lab.base_run import BaseRun
 from swarmtui.lab.client import LabRequest, RequestOutcome
 from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.guide import draw_guide
 from swarmtui.lab.screen.picture import lab_picture
+from swarmtui.lab.screen.student import draw_own_state, draw_student_guide
 from swarmtui.lab.screen.view import LabView
+from swarmtui.lab.student_run import StudentRun
 
 WIDTH_MIN = 80
 HEIGHT_MIN = 21  # the body of an 80x24 window, less the row that `--share` adds
@@ -22,13 +25,12 @@ MESSAGE_ROWS_KEPT = 5  # a long caption leaves these
 OUTCOME_INKS = {RequestOutcome.PENDING: "warn", RequestOutcome.ACKNOWLEDGED: "good", RequestOutcome.ANSWERED: "strong"}
 
 
-def draw_header(run: LabRun, width: int) -> Line:
+def draw_header(run: BaseRun, width: int) -> Line:
     names = ", ".join(violation.name for violation in run.violations)
-    verdict = (f" ✗ VIOLATION: {names} ", "bad-fill") if names else (" ✓ no violation ", "good-fill")
+    word = "FAILED" if isinstance(run, StudentRun) else "VIOLATION"
+    verdict = (f" ✗ {word}: {names} ", "bad-fill") if names else (" ✓ no violation ", "good-fill")
     name = shorten(one_line(run.script.name), NAME_LETTERS_MAX) or "Raft lab"
-    terms = sorted(
-        ((node.running_core.term, id) for id, node in run.cluster.nodes.items() if node.is_leader), reverse=True
-    )
+    terms = sorted(((term, id) for id, term in run.leaders.items()), reverse=True)
     leaders: list[Clause] = []
     for term, group in groupby(terms, lambda pair: pair[0]):  # one clause, so that a narrow header names all or none
         ids = sorted(id for _, id in group)
@@ -41,14 +43,18 @@ def draw_header(run: LabRun, width: int) -> Line:
 def draw_body(view: LabView, width: int, height: int) -> Block:
     if width < WIDTH_MIN or height < HEIGHT_MIN:
         return Block(width).add(Pen(width).write(" The lab needs a window of 80x24.", "warn").line())
-    cluster = view.run.cluster
-    requests = [request_line(request) for request in cluster.client.requests[-REQUESTS_SHOWN_MAX:]]
-    client = Block(width, [client_row(requests, width)] if requests else [])
-    free_rows = height - client.height
-    raft_rows_min = EDGE_ROWS + len(cluster.nodes) + MESSAGE_ROWS_KEPT
-    guide = draw_guide(view, width, free_rows - raft_rows_min - FRAME_CELLS)
-    raft = draw_raft_screen(lab_picture(view), width, free_rows - guide.height)
-    return Block(width).append_below(guide, raft, client)
+    run = view.run
+    raft_rows_min = EDGE_ROWS + len(run.ids) + MESSAGE_ROWS_KEPT
+    if isinstance(run, StudentRun):
+        bottom = draw_own_state(run, width, height)
+        guide = draw_student_guide(run, view.notice, width, height - bottom.height - raft_rows_min - FRAME_CELLS)
+    else:
+        assert isinstance(run, LabRun)
+        requests = [request_line(request) for request in run.cluster.client.requests[-REQUESTS_SHOWN_MAX:]]
+        bottom = Block(width, [client_row(requests, width)] if requests else [])
+        guide = draw_guide(view, width, height - bottom.height - raft_rows_min - FRAME_CELLS)
+    raft = draw_raft_screen(lab_picture(view), width, height - bottom.height - guide.height)
+    return Block(width).append_below(guide, raft, bottom)
 
 
 def request_line(request: LabRequest) -> Line:

@@ -1,24 +1,29 @@
 """Makes the picture of the lab for the Raft screen."""
 
+from collections.abc import Iterable, Mapping
+
+import attrs
+
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.drawing.value_chip import Chip
 from swarmtui.console.raft_screen.picture import Flight, RaftPicture
-from swarmtui.lab.journal import shown_message
+from swarmtui.lab.cluster import LabCluster
+from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.view import LabView
+from swarmtui.lab.student.sentences import command_text
+from swarmtui.lab.student_run import StudentRun
 
 VALUE_COLOURS = ("grey", "blue", "orange", "purple", "pink", "brown", "cyan")
 
 
 def lab_picture(view: LabView) -> RaftPicture:
     run = view.run
-    cluster = run.cluster
     history, positions = run.history()
     marks_from = positions[view.highlight_start]
     shows_only_page = view.is_paging and view.result_before_switch is None
-    flights = {number: shown_message(message, number) for number, message in cluster.in_flight.items()}
+    flights = run.in_flight
     selected = None if view.is_paging else view.selected_message
-    stalled: Span = "disk stalls", "warn"
-    return RaftPicture(
+    picture = RaftPicture(
         history,
         history.last_position,
         marks_from,
@@ -27,21 +32,37 @@ def lab_picture(view: LabView) -> RaftPicture:
         flights=tuple(map(Flight, flights.values())),
         selected_flight=selected or 0,
         message=flights[selected] if selected else None,
-        notes={id: stalled for id, node in cluster.nodes.items() if node.is_stalled},
         key="x",
-        chips=_chips(view),
     )
+    if isinstance(run, StudentRun):
+        return _with_student_nodes(picture, run)
+    assert isinstance(run, LabRun)
+    return _with_core_nodes(picture, run.cluster)
 
 
-def _chips(view: LabView) -> dict[str, Chip]:
-    """Return each running node's value of x, once the client has used it. Each value keeps its colour."""
-    cluster = view.run.cluster
-    if not cluster.client.requests:
-        return {}
-    written = (request.value for request in cluster.client.requests if request.is_write)
+def _with_core_nodes(picture: RaftPicture, cluster: LabCluster) -> RaftPicture:
+    """Add the stalled disks, and each running node's value of x once the client has used it."""
+    stalled: Span = "disk stalls", "warn"
+    notes = {id: stalled for id, node in cluster.nodes.items() if node.is_stalled}
+    requests = cluster.client.requests
+    values = {id: f"x={node.value}" for id, node in cluster.nodes.items() if node.core and requests}
+    written = (f"x={request.value}" for request in requests if request.is_write)
+    return attrs.evolve(picture, notes=notes, chips=_chips(values, written))
+
+
+def _with_student_nodes(picture: RaftPicture, run: StudentRun) -> RaftPicture:
+    """Add the last command that each node has applied. Within a move, show only the steps so far."""
+    commands = {id: [command for command in state.applied if command] for id, state in run.nodes.items()}
+    values = {id: command_text(applied[-1]) for id, applied in commands.items() if applied}
+    written = (step.command for record in run.records for step in record.steps if step.command)
+    picture = attrs.evolve(picture, chips=_chips(values, written), default_names=tuple(run.ids))
+    if not run.hidden_steps:
+        return picture
+    position = run.position_in(picture.history)
+    return attrs.evolve(picture, position=position, marks_from=position - 1, current=position)
+
+
+def _chips(values: Mapping[str, str], written: Iterable[str]) -> dict[str, Chip]:
+    """Return a chip for each node's value. Each of the values that were written keeps its colour."""
     numbers = {value: number for number, value in enumerate(dict.fromkeys(written), 1)}
-    return {
-        id: Chip(f"x={node.value}", VALUE_COLOURS[numbers.get(node.value, 0) % len(VALUE_COLOURS)])
-        for id, node in cluster.nodes.items()
-        if node.core
-    }
+    return {id: Chip(value, VALUE_COLOURS[numbers.get(value, 0) % len(VALUE_COLOURS)]) for id, value in values.items()}

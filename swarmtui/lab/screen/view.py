@@ -2,7 +2,7 @@
 
 import attrs
 
-from swarmtui.lab.run import LabRun, Played
+from swarmtui.lab.base_run import BaseRun, Played
 
 RUN_INTERVAL_S = 0.6
 
@@ -15,7 +15,7 @@ class LabView:
     once. As soon as the user makes a move or a selection, they are stepping, and only the last move is highlighted.
     """
 
-    run: LabRun
+    run: BaseRun
     node: str = "n1"  # the ID of the node that keys act on
     cursor: int = 0  # the position of the selected message among those in flight
     hint: int = 0  # the challenge's hint that is being shown, numbered from 1, or 0 for none
@@ -54,5 +54,5 @@ class LabView:
     @property
     def selected_message(self) -> int | None:
         """The number of the message at the cursor, or None if none is in flight."""
-        numbers = list(self.run.cluster.in_flight)
+        numbers = list(self.run.in_flight)
         return numbers[min(self.cursor, len(numbers) - 1)] if numbers else None

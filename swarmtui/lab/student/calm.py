@@ -20,7 +20,7 @@ ELECTION_MS = (150, 300)
 DELAY_MS = (1, 10)
 STEADY_MS = 600  # how long one leader must stay: twice the longest election timeout
 CALM_MS = 20_000
-EVENTS_MAX = 50_000
+EVENTS_MAX = 24_000
 
 
 class Goal(enum.Enum):
@@ -45,13 +45,16 @@ class _Leadership(NamedTuple):
     since_ms: float
 
 
-def pass_time(cluster: StudentCluster, goal: Goal) -> None:
-    """Lose the messages in flight, start a majority, and let time pass until the goal is reached. Raises Failed."""
+def pass_time(cluster: StudentCluster, goal: Goal, patience: float = 1) -> None:
+    """Lose the messages in flight, start a majority, and let time pass until the goal is reached. Raises Failed.
+
+    A `patience` below 1 gives up that much earlier, so its failure is only a guess.
+    """
     cluster.in_flight.clear()
     for id in cluster.ids:
         if len(cluster.nodes) < cluster.majority:
             cluster.try_move(MoveKind.START, id)
-    _Calm(cluster, goal).run()
+    _Calm(cluster, goal).run(patience)
 
 
 class _Calm:
@@ -70,8 +73,8 @@ class _Calm:
         self._leadership: _Leadership | None = None
         self._command = ""  # the one that the current leader has taken
 
-    def run(self) -> None:
-        for _ in range(EVENTS_MAX):
+    def run(self, patience: float) -> None:
+        for _ in range(int(EVENTS_MAX * patience)):
             first = min(self._deadlines_ms, key=self._deadlines_ms.__getitem__, default="")
             if first and self._deadlines_ms[first] < self._events[0].time_ms:
                 self._now_ms = self._deadlines_ms.pop(first)
@@ -80,7 +83,7 @@ class _Calm:
             self._now_ms, _, id, packet = heapq.heappop(self._events)
             if packet:
                 self._move(MoveKind.DELIVER, id, packet)
-            elif self._now_ms > CALM_MS:
+            elif self._now_ms > CALM_MS * patience:
                 raise Failed(FailureKind.NO_PROGRESS, self._describe_standstill())
             elif self._is_done(id):
                 return

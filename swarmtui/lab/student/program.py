@@ -3,6 +3,8 @@
 import inspect
 import sys
 from collections.abc import Iterator
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from importlib.util import module_from_spec
 from pathlib import Path
 from types import CodeType, ModuleType
 
@@ -43,8 +45,9 @@ class Program:
         return self._changed_variables
 
     def _execute(self) -> ModuleType:
-        module = ModuleType(MODULE_NAME)
-        module.__file__ = self.supervisor.path
+        path = self.supervisor.path
+        module = module_from_spec(ModuleSpec(MODULE_NAME, SourceFileLoader(MODULE_NAME, path)))
+        module.__file__ = path
         sys.modules[MODULE_NAME] = module  # `dataclasses` looks for a class's module there
         self.supervisor.ticks_max = LOADING_TICKS_MAX
         try:

@@ -14,15 +14,16 @@ from typing import Any, override
 from swarmtui.lab.kit import AppendEntries, Disk, Entry, Message, Node, Role
 from swarmtui.lab.student.cluster import StudentCluster
 from swarmtui.lab.student.departures import departures
-from swarmtui.lab.student.failures import PROPERTIES, Failed
+from swarmtui.lab.student.failures import PROPERTIES, Failed, Failure, FailureKind, Interruption
 from swarmtui.lab.student.moves import Move, MoveKind, Packet
 from swarmtui.lab.student.program import Program
 from swarmtui.lab.student.records import Concern, NodeState, Remark, Sent, StudentStep
 from swarmtui.lab.student.signs import DISK_SIGNS
-from swarmtui.lab.student.validation import kit_class
+from swarmtui.lab.student.validation import check_entries, check_state, kit_class
 from swarmtui.util.screen_text import one_line
 
 STEPS_KEPT_MAX = 300  # of one move
+ENTRIES_READ_MAX = 10_000
 SENT_KEPT_MAX = 50  # of one step
 KIT_VARIABLES = frozenset(vars(Node("", (), Disk())))
 _VALUE_TEXT = reprlib.Repr(maxlevel=3, maxdict=8, maxlist=8, maxset=8, maxstring=60, maxother=60)
@@ -65,18 +66,34 @@ class RecordingCluster(StudentCluster):
         known_signs = len(self.signs.found)
         known_packets = set(self.in_flight)
         lines: dict[str, set[int]] = {}
+        is_complete = True  # the handler has returned
         self.program.supervisor.printed.take()
         try:
             with _tracing(self.program.supervisor.path, lines):
                 return super().play(move)
         except Failed as error:
-            if error.failure.kind not in PROPERTIES:
+            is_complete = error.failure.kind in PROPERTIES
+            if not is_complete and not self._is_readable(move.node, error.failure):
                 self._broken[move.node] = before
             raise
         finally:
             packets = [packet for number, packet in self.in_flight.items() if number not in known_packets]
             step = self._describe_step(move, before, packets, lines)
-            self.steps.append(step._replace(remarks=self._remarks(step, known_signs)))
+            # A handler that has stopped halfway departs from many rules. But a wrong commit is often why it stopped.
+            if is_complete or step.after.commit_index > before.commit_index:
+                step = step._replace(remarks=self._remarks(step, known_signs))
+            self.steps.append(step)
+
+    def _is_readable(self, id: str, failure: Failure) -> bool:
+        """Whether a node whose handler has failed has a state of the right types, and few enough entries to show."""
+        if failure.kind is not FailureKind.EXCEPTION or id not in self.nodes:
+            return False
+        try:
+            check_state(self.nodes[id])
+            check_entries(self.nodes[id].log, "stores")
+        except Interruption, AttributeError:
+            return False
+        return len(self.nodes[id].log) <= ENTRIES_READ_MAX
 
     def _play_unrecorded(self, move: Move) -> list[Packet]:
         try:
@@ -146,7 +163,7 @@ class RecordingCluster(StudentCluster):
         )
 
     def _remarks(self, step: StudentStep, known_signs: int) -> tuple[Remark, ...]:
-        if step.node in self._broken or not step.after.log:
+        if not step.after.log:
             return ()
         signs = [
             Remark(Concern.DISK if sign.kind in DISK_SIGNS else Concern.SAFETY, sign.sentence)

@@ -61,18 +61,18 @@ def report_text(name: str, seed: int, verdict: Verdict) -> str:
     """Return the report. Its conclusion is at the end, where a terminal still shows it after a long run."""
     failure = verdict.failure
     if failure and failure.kind is FailureKind.DOES_NOT_LOAD:
-        return "\n".join([f"{name} does not load. {failure.detail}", *traceback_lines(name, failure)])
+        return "\n".join([f"{name} does not load. {failure.detail}", *_traceback_lines(name, failure)])
     paragraphs = [[f"{name}, seed {seed}", *map(_stage_line, verdict.stages)]]
     if failure is None:
         paragraphs.append([_passed_sentence(verdict)])
     else:
         suspects = find_suspects(verdict.played)
         paragraphs.append(list(_run_lines(verdict.played, suspects)))
-        paragraphs.append([*_failure_lines(name, failure), *_first_wrong_lines(verdict, suspects)])
+        paragraphs.append([*failure_lines(name, failure), *_first_wrong_lines(verdict, suspects)])
     return "\n\n".join("\n".join(lines) for lines in paragraphs if lines)
 
 
-def traceback_lines(name: str, failure: Failure) -> Iterator[str]:
+def _traceback_lines(name: str, failure: Failure) -> Iterator[str]:
     for line in failure.traceback:
         place = "" if line.function == "<module>" else f", in {line.function}"
         yield f"  {name}, line {line.number}{place}"
@@ -98,20 +98,20 @@ def _passed_sentence(verdict: Verdict) -> str:
     return f"Nothing went wrong in {runs:,} runs. That is no proof that the code is right: {advice}."
 
 
-def _failure_lines(name: str, failure: Failure) -> Iterator[str]:
+def failure_lines(name: str, failure: Failure) -> Iterator[str]:
     if failure.kind in PROPERTIES:
         yield f"VIOLATION of {failure.kind}: {failure.detail}"
         yield f"Figure 3 requires: {PROPERTIES[failure.kind]}"
     else:
         yield f"{failure.kind.upper()}: {failure.detail}"
-    yield from traceback_lines(name, failure)
+    yield from _traceback_lines(name, failure)
 
 
 def _first_wrong_lines(verdict: Verdict, suspects: Sequence[Suspect]) -> Iterator[str]:
     if suspects:
         first = suspects[0]
         place = f"at move {first.move}" if first.move else "when the nodes start"
-        yield f"It first goes wrong {place}: {first.sentences[0]}"
+        yield f"It first goes wrong {place}: {' '.join(first.sentences)}"
         if first.step.lines:
             yield f"The lines that ran in that step: {lines_text(first.step.lines)}"
     elif verdict.failure and verdict.failure.kind in PROPERTIES and verdict.played:

@@ -25,7 +25,7 @@ class Outcome(NamedTuple):
     failure: Failure | None
 
 
-def replay(program: Program, run: Run, *, is_separated: bool = False) -> Outcome:
+def replay(program: Program, run: Run, *, is_separated: bool = False, patience: float = 1) -> Outcome:
     """Play those of the run's moves that are possible, up to the first failure."""
     cluster = StudentCluster(program, run.size, is_separated=is_separated)
     cluster.last_tag = max((move.tag for move in run.moves), default=0)
@@ -35,16 +35,16 @@ def replay(program: Program, run: Run, *, is_separated: bool = False) -> Outcome
             _play_if_possible(cluster, move)
     except Failed as error:
         return Outcome(Run(run.size, cluster.moves), cluster, error.failure)
-    return finish(cluster, run.goal)
+    return finish(cluster, run.goal, patience)
 
 
-def finish(cluster: StudentCluster, goal: Goal | None) -> Outcome:
+def finish(cluster: StudentCluster, goal: Goal | None, patience: float = 1) -> Outcome:
     """End a run, after letting time pass if there is a goal."""
     run = Run(len(cluster.ids), list(cluster.moves), goal)
     if goal is None:
         return Outcome(run, cluster, None)
     try:
-        pass_time(cluster, goal)
+        pass_time(cluster, goal, patience)
     except Failed as error:
         # Only the clock shows that a cluster makes no progress. Any other failure follows from the moves alone.
         needs_clock = error.failure.kind in (FailureKind.NO_PROGRESS, FailureKind.FLOOD)

@@ -45,6 +45,8 @@ class ScriptedRun:
 
     def play(self, move: str) -> PlayedMove:
         """Play a move such as `timeout n1`. Raises InvalidMove if it is malformed."""
+        if move in ("mark", "rewind"):
+            raise InvalidMove(f"your Raft has no move {move!r}, because its nodes cannot be copied")
         name, words = parse_move(move)
         handlers: Mapping[str, Callable[..., str]] = {
             "deliver": self._deliver,

@@ -10,6 +10,7 @@ from swarmtui.lab.student.search import Search
 from swarmtui.lab.student.stages import Stage
 
 CALLS_MAX = 120_000  # of the student's handlers; a limit in seconds would make the result depend on the machine
+PATIENCE = 0.125  # a wait for progress is the slowest part of a run, so only the result gets the whole of it
 SHORT_ENOUGH_MOVES = 10
 SMALLEST_SIZE = 3
 MOSTLY_SMALL_SIZES = (3, 3, 3, 5)
@@ -29,7 +30,8 @@ def shortest(program: Program, stage: Stage, found: Outcome, seed: str, on_run: 
         other = search.play_next_run()
         if other.failure:
             best = min(best, _shrink(program, other, may_continue), key=_complexity)
-    return best
+    confirmed = replay(program, best.run)
+    return confirmed if confirmed.failure else found
 
 
 def _complexity(outcome: Outcome) -> tuple[bool, int, int]:
@@ -44,7 +46,7 @@ def _shrink(program: Program, best: Outcome, may_continue: Callable[[], bool]) -
         for run in _simpler_runs(best.run):
             if not may_continue():
                 return best
-            outcome = replay(program, run)
+            outcome = replay(program, run, patience=PATIENCE)
             if outcome.failure and _complexity(outcome) < _complexity(best):
                 best = outcome
                 break

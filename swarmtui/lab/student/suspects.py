@@ -25,7 +25,7 @@ def find_suspects(played: Sequence[PlayedMove]) -> list[Suspect]:
         return []
     has_restart = any(step.kind is MoveKind.START for move in played[1:] for step in move.steps)
     safety = {Concern.SAFETY, Concern.DISK} if has_restart else {Concern.SAFETY}
-    if failure.kind is FailureKind.NO_PROGRESS:
+    if failure.kind in (FailureKind.NO_PROGRESS, FailureKind.FLOOD):
         return _with_concerns(played, {Concern.PROGRESS}) or _with_concerns(played, safety)
     return _with_concerns(played, safety)
 

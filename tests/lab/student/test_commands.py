@@ -29,7 +29,12 @@ def test_the_skeleton_loads_and_asks_for_its_first_handler(lab):
 
 @pytest.mark.parametrize(
     ("name", "code", "error"),
-    [("mine.py", 1, "already exists"), ("link.py", 1, "already exists"), ("no/a.py", 1, "cannot write"), ("a", 2, ".py")],
+    [
+        ("mine.py", 1, "already exists"),
+        ("link.py", 1, "already exists"),
+        ("no/a.py", 1, "cannot write"),
+        ("a", 2, ".py"),
+    ],
 )
 def test_new_overwrites_nothing(lab, name, code, error):
     Path("mine.py").write_text("my work")

@@ -54,7 +54,7 @@ def test_a_right_solution_passes_the_whole_test(name):
         ("votes-twice", FailureKind.ELECTION_SAFETY, 6, "in this term, and changes voted_for to"),
         ("refusal-counted-as-vote", FailureKind.ELECTION_SAFETY, 6, "becomes leader on a reply that refuses"),
         ("follower-takes-commands", FailureKind.LOG_MATCHING, 2, "although it is not the leader"),
-        ("vote-not-saved", FailureKind.ELECTION_SAFETY, 8, "has not persisted it"),
+        pytest.param("vote-not-saved", FailureKind.ELECTION_SAFETY, 8, "has not persisted it", marks=pytest.mark.slow),
     ],
 )
 def test_a_run_is_shortened_and_points_to_the_first_wrong_step(name, kind, moves, remark):
@@ -65,7 +65,7 @@ def test_a_run_is_shortened_and_points_to_the_first_wrong_step(name, kind, moves
 
 
 def test_a_seed_gives_the_same_run_and_another_seed_another():
-    source = edited_solution(MISTAKES["old-vote-counted"])
+    source = edited_solution(MISTAKES["votes-twice"])
     first, again, other = (search(source, ELECTIONS, seed=seed).run for seed in (1, 1, 2))
     assert first == again
     assert first != other
@@ -82,6 +82,7 @@ def test_a_found_run_is_a_script_that_fails_with_the_mistake_and_not_without_it(
         assert run.played[-1].failure == failure
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "statuses"),
     [

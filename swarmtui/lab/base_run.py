@@ -1,0 +1,206 @@
+"""A list of moves and a position in it: what a run on the Raft core and one on a student's code have in common.
+
+A position is the number of moves played. A page is a caption of a scene together with the moves up to the next caption.
+"""
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Mapping, Set
+
+import attrs
+
+from swarmtui.lab.challenges import CHALLENGES
+from swarmtui.lab.judge import Violation
+from swarmtui.lab.script import InvalidScript, Script, ScriptStep
+from swarmtui.lab.syntax import InvalidMove
+from swarmtui.steps.history import StepHistory
+from swarmtui.steps.step import Message, Step, StepEntry
+
+MOVES_MAX = 10_000
+
+
+@attrs.frozen
+class Played:
+    """The result of a move. `violations` includes those of earlier moves. `state` summarises the cluster."""
+
+    sentence: str
+    node_steps: tuple[Step, ...]
+    stopped: tuple[str, ...]  # the nodes that stopped because one of their own checks failed
+    violations: tuple[Violation, ...]
+    state: str
+
+    @property
+    def outcome(self) -> object:
+        """What the user sees of the move's effect, which leaves out what is on the disks or in flight."""
+        seen = [(step.received, step.text, sum(sent.is_lost for sent in step.sent)) for step in self.node_steps]
+        return seen, self.violations, self.state
+
+
+class BaseRun(ABC):
+    """A run that can be replayed. `steps` follows the script until the user makes a move of their own."""
+
+    def __init__(self, script: Script) -> None:
+        self.script = script
+        self.challenge = CHALLENGES.get(script.challenge)
+        self.steps = list(script.steps)
+        self.played: list[Played] = []
+        self._starts: tuple[Step, ...] = ()  # the nodes' steps before the first move
+
+    # ---- the cluster at the current position ----
+
+    @property
+    @abstractmethod
+    def violations(self) -> tuple[Violation, ...]: ...
+
+    @property
+    @abstractmethod
+    def entries(self) -> Iterable[StepEntry]:
+        """All entries that any log has had."""
+
+    @property
+    @abstractmethod
+    def in_flight(self) -> Mapping[int, Message]:
+        """The messages in flight by number, oldest first."""
+
+    @property
+    @abstractmethod
+    def separated(self) -> Set[str]:
+        """The nodes on one side of the partition, or none."""
+
+    @property
+    @abstractmethod
+    def leaders(self) -> Mapping[str, int]:
+        """The term of each node that acts as a leader."""
+
+    @abstractmethod
+    def message_name(self, number: int) -> str:
+        """Return what a script calls a message in flight."""
+
+    @abstractmethod
+    def default_next_move(self) -> str:
+        """Return the move that would happen next without interference, or "" if it would change nothing."""
+
+    # ---- playing ----
+
+    @abstractmethod
+    def _play(self, move: str, target_position: int) -> None:
+        """Play one move and add its result to `played`. Playing will stop at `target_position`."""
+
+    @abstractmethod
+    def _go_back(self, position: int) -> None:
+        """Return to `position`, or to an earlier one."""
+
+    def _check_length(self) -> None:
+        if self.position >= MOVES_MAX:
+            raise InvalidMove(f"a run is limited to {MOVES_MAX} moves")
+
+    @property
+    def ids(self) -> list[str]:
+        return [f"n{number}" for number in range(1, self.script.nodes + 1)]
+
+    @property
+    def position(self) -> int:
+        return len(self.played)
+
+    @property
+    def moves_to_solve(self) -> int | None:
+        """The number of moves after which the challenge's goal was reached, if it was."""
+        harm = self.challenge.harm if self.challenge else None
+        goal = next((violation for violation in self.violations if violation.harm is harm), None)
+        return self.violating_move(goal) if goal else None
+
+    def violating_move(self, violation: Violation) -> int:
+        """Return the number of the move that caused the violation, counting from 1."""
+        return next(number for number, played in enumerate(self.played, 1) if violation in played.violations)
+
+    def text(self) -> str:
+        """Return the script that leads to the current position."""
+        return attrs.evolve(self.script, steps=tuple(self.steps[: self.position])).text()
+
+    def make_move(self, move: str) -> None:
+        """Make a move, discarding any moves that were undone."""
+        self._play(move, self.position + 1)
+        self.steps[self.position - 1 :] = [ScriptStep(move)]
+
+    def go_to(self, position: int) -> None:
+        """Step back or forward to `position`. Stops and raises InvalidMove at a move that cannot be made."""
+        position = max(0, min(position, len(self.steps)))
+        if position < self.position:
+            self._go_back(position)
+        while self.position < position:
+            self._play(self.steps[self.position].move, position)
+
+    def step(self, direction: int) -> None:
+        """Take the smallest step forward (1) or back (-1)."""
+        self.go_to(self.position + direction)
+
+    def history(self) -> tuple[StepHistory, list[int]]:
+        """Return the nodes' steps that have led here, and the last of them at each position of the run."""
+        steps = list(self._starts)
+        ends = [len(steps) - 1]
+        length_at_mark = len(steps)
+        for move, played in zip(self.steps, self.played, strict=False):
+            if move.move == "rewind":
+                del steps[length_at_mark:]
+            steps += played.node_steps
+            ends.append(len(steps) - 1)
+            if move.move == "mark":
+                length_at_mark = len(steps)
+        history = StepHistory()
+        history.add_entries(self.entries)
+        for step in steps:
+            history.add(step)
+        return history, ends
+
+    def play_all(self) -> None:
+        """Play to the end, but stop before a `rewind` that would undo a violation. Raises InvalidScript."""
+        try:
+            self.go_to(len(self.steps))
+        except InvalidMove as error:
+            step = self.steps[self.position]
+            if not (self.violations and step.move == "rewind"):
+                raise InvalidScript(f"{self.script.name}: line {step.line}: {error}") from None
+
+    # ---- pages ----
+
+    @property
+    def page_start_positions(self) -> list[int]:
+        """The positions at which the script has a caption."""
+        return [position for position, step in enumerate(self.script.steps) if step.caption]
+
+    @property
+    def scripted_move_count(self) -> int:
+        """How many moves were played before the run left the script."""
+        pairs = zip(self.steps[: self.position], self.script.steps, strict=False)
+        differences = (position for position, (played, scripted) in enumerate(pairs) if played.move != scripted.move)
+        return next(differences, min(self.position, len(self.script.steps)))
+
+    @property
+    def current_page_start(self) -> int:
+        """The position of the start of the page that contains the last move."""
+        return max((start for start in self.page_start_positions if start < self.position), default=0)
+
+    @property
+    def caption(self) -> str:
+        """The caption of the last move's page, or "" if the run has left the script."""
+        if not self.position or self.scripted_move_count < self.position:
+            return ""
+        return self.script.caption_at(self.current_page_start)
+
+    @property
+    def is_at_end(self) -> bool:
+        """Whether no page is left to play: the script has ended, or its next move would rewind a violation."""
+        position = self.scripted_move_count
+        if position >= len(self.script.steps):
+            return True
+        return self.script.steps[position].move == "rewind" and bool(self.played[position - 1].violations)
+
+    def next_page(self) -> None:
+        """Return to the script if the run has left it, and play to the end of the next page."""
+        if self.page_start_positions and self.scripted_move_count < len(self.script.steps):
+            self.go_to(self.scripted_move_count)
+            self.steps = list(self.script.steps)
+        later_starts = (start for start in self.page_start_positions if start > self.position)
+        self.go_to(next(later_starts, len(self.steps)))
+
+    def previous_page(self) -> None:
+        self.go_to(self.current_page_start)

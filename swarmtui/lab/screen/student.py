@@ -1,0 +1,130 @@
+"""Draws what the lab adds for a student's code: what a step did and where it goes wrong, their variables and output."""
+
+from collections.abc import Iterator
+
+from swarmtui.console.drawing.caption import CAPTION_ROWS_MIN, caption_frame, wrap_paragraph
+from swarmtui.console.drawing.ink import CHANGED, PLAIN, Line, Pen, Span, shorten
+from swarmtui.console.drawing.log_boxes import CHANGE_MARK
+from swarmtui.console.raft_screen.block import Block
+from swarmtui.lab.student.records import StudentStep
+from swarmtui.lab.student.report import failure_lines
+from swarmtui.lab.student.sentences import cause_text, lines_text, sent_texts, state_fields, step_sentence
+from swarmtui.lab.student_run import StudentRun
+
+WELCOME = (
+    "Nothing happens until you make a move. Press T to expire n1's election timer and Enter to deliver each message. "
+    "After an edit, L replays your moves with the new code."
+)
+ROOMY_HEIGHT = 32  # from here on, the variables of all nodes are shown
+PRINTED_ROWS_MAX = 1
+ROOMY_PRINTED_ROWS_MAX = 4
+LABEL_WIDTH = len(" prints  ")
+
+
+def _current_step(run: StudentRun) -> StudentStep | None:
+    """Return the step that is shown alone. The end of a move with several steps has none."""
+    steps = run.shown_steps
+    return steps[-1] if steps and (run.hidden_steps or len(steps) == 1) else None
+
+
+def _remarks(run: StudentRun) -> list[str]:
+    step = _current_step(run)
+    shown = [step] if step else run.shown_steps if not run.position else []
+    return [text for suspect in run.suspects if any(suspect.step is own for own in shown) for text in suspect.sentences]
+
+
+def draw_student_guide(run: StudentRun, notice: str, width: int, rows_max: int) -> Block:
+    """Draw what the step did and what is wrong with it. If the rows are too few, the first of the two is shortened."""
+    step = _current_step(run)
+    if run.position:
+        sentence = step_sentence(step) if step else run.record.sentence
+    else:
+        sentence = "" if run.failure else WELCOME
+    description = wrap_paragraph(sentence, width, "strong")
+    trouble = wrap_paragraph(notice, width, "warn") if notice else _trouble(run, width)
+    rows_max = max(rows_max, CAPTION_ROWS_MIN)
+    rows = description[: max(1, rows_max - len(trouble))] + trouble
+    return Block(width, caption_frame(rows[:rows_max], width, "Your Raft", (), _first_wrong_hint(run), _position(run)))
+
+
+def _trouble(run: StudentRun, width: int) -> list[Line]:
+    rows = []
+    if failure := run.failure:
+        rows += wrap_paragraph(failure.detail, width, "bad")
+        for line in failure.traceback[-1:]:
+            rows += wrap_paragraph(line.text, width, PLAIN, (f"Line {line.number}:", "bad"))
+    if remarks := _remarks(run):
+        rows += wrap_paragraph(" ".join(remarks), width, "warn", ("Look here:", "key"))
+        step = _current_step(run)
+        if step and step.lines:
+            rows += wrap_paragraph(lines_text(step.lines), width, "quiet", ("Lines that ran:", "quiet"))
+    return rows
+
+
+def _first_wrong_hint(run: StudentRun) -> list[Span]:
+    suspects = run.suspects
+    return [(f" first goes wrong at move {suspects[0].move} ", "warn")] if suspects else []
+
+
+def _position(run: StudentRun) -> list[Span]:
+    step = f", step {len(run.shown_steps)} of {len(run.record.steps)}" if run.hidden_steps else ""
+    return [(f" move {run.position} of {len(run.steps)}{step} ", "quiet")]
+
+
+def draw_own_state(run: StudentRun, width: int, height: int) -> Block:
+    """Draw the student's own variables, and what the step has printed. A low window has only the step's node."""
+    step = _current_step(run)
+    is_roomy = height >= ROOMY_HEIGHT
+    ids = run.ids if is_roomy else [step.node if step else run.ids[0]]
+    block = Block(width)
+    if any(state.variables for state in run.nodes.values()):
+        for id in ids:
+            block.add(_variables_row(run, id, step if step and step.node == id else None, width), id)
+    printed = step.printed if step else [f"{own.node}: {line}" for own in run.shown_steps for line in own.printed]
+    rows_max = ROOMY_PRINTED_ROWS_MAX if is_roomy else PRINTED_ROWS_MAX
+    for number, line in enumerate(printed[:rows_max], 1):
+        more = f"  O shows {len(printed) - rows_max} more" if number == rows_max < len(printed) else ""
+        pen = Pen(width).write_padded(" prints" if number == 1 else "", LABEL_WIDTH, "quiet")
+        block.add(pen.write(shorten(line, pen.room - len(more))).write(more, "key").line())
+    return block
+
+
+def _variables_row(run: StudentRun, id: str, step: StudentStep | None, width: int) -> Line:
+    """List a node's own variables. Those that its step has changed come first, so that a narrow row has them."""
+    variables = run.nodes[id].variables
+    changed = [name for name, text in variables.items() if step and step.before.variables.get(name) != text]
+    pen = Pen(width).write_padded(f" {id}", LABEL_WIDTH, "strong")
+    for name in changed:
+        pen.write(f"{CHANGE_MARK}self.{name}={variables[name]}", CHANGED).skip(2)
+    for name, text in variables.items():
+        if name not in changed:
+            pen.write(f"self.{name}=", "quiet").write(text).skip(2)
+    return pen.line()
+
+
+def step_page(run: StudentRun) -> list[str]:
+    """Return all that is known about the step that is shown, and every variable of every node."""
+    step = _current_step(run)
+    lines = [] if step else [run.record.sentence]
+    for shown in [step] if step else run.shown_steps:
+        lines += _step_lines(shown, has_lines=step is not None)
+    lines += [f"Look here: {text}" for text in _remarks(run)]
+    if run.failure:
+        lines += ["", *failure_lines(run.script.name, run.failure)]
+    for id, state in run.nodes.items():
+        if state.role is None:
+            lines += ["", f"{id} is down."]
+            continue
+        lines += ["", id if state.has_timer else f"{id}, whose election timer is not running"]
+        lines += [f"  {name} = {text}" for name, text in state_fields(state).items()]
+    return lines
+
+
+def _step_lines(step: StudentStep, *, has_lines: bool) -> Iterator[str]:
+    yield f"{cause_text(step)}."
+    yield from (f"  It sends {text}." for text in sent_texts(step))
+    if step.has_reset_timer:
+        yield "  It resets its election timer."
+    yield from (f"  It prints: {line}" for line in step.printed)
+    if has_lines:
+        yield from (f"  It runs {lines_text({function: numbers})}" for function, numbers in step.lines.items())
