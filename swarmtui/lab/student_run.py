@@ -69,6 +69,12 @@ class StudentRun(BaseRun):
         return steps[: len(steps) + 1 - self.hidden_steps] if self.hidden_steps else steps
 
     @property
+    def current_step(self) -> StudentStep | None:
+        """The step that is shown alone. The end of a move with several steps has none."""
+        steps = self.shown_steps
+        return steps[-1] if steps and (self.hidden_steps or len(steps) == 1) else None
+
+    @property
     def nodes(self) -> Mapping[str, NodeState]:
         if not self.hidden_steps:
             return self.record.nodes

@@ -336,3 +336,20 @@ def test_the_caption_says_why_nodes_are_down_after_a_violation():
     assert "both won the election" in caption(run)
     assert "n1, n2 and n3 noticed the damage and stopped." in caption(run)
     assert "noticed" not in caption(played("crash n1"))
+
+
+def played_script(moves: str) -> LabRun:
+    run = LabRun(parse_script("run", moves.replace(";", "\n")))
+    run.play_all()
+    return run
+
+
+def test_a_message_can_be_named_by_the_move_that_sent_it():
+    run = played_script("timeout n1 election; timeout n1; duplicate n1>n2@2; drop n1>n2@2; deliver n1>n2@2")
+    assert run.cluster.nodes["n2"].running_core.term == 3
+
+
+def test_calm_starts_a_majority_which_elects_a_leader_and_applies_a_write():
+    run = played_script("stall n1; partition n1; crash n2; crash n3; calm write")
+    assert len(run.leaders) == 1
+    assert [node.value for node in run.cluster.nodes.values() if node.core] == ["1", "1"]

@@ -52,7 +52,7 @@ def _logs_title(picture: RaftPicture) -> list[Span]:
 def _messages_footer(picture: RaftPicture) -> list[Span]:
     if picture.folds:
         return [(" heartbeats folded ", "quiet")]
-    count = len(picture.flights)
+    count = len(picture.flights) + picture.hidden_flights
     return [(f" ╌╌▷ {count} in flight ", "strong") if count else (" none in flight ", "quiet")]
 
 

@@ -120,6 +120,7 @@ class LabApp(ShareableApp):
     def __init__(self, run: BaseRun) -> None:
         super().__init__()
         self.lab = LabView(run)
+        self.lab.select_reviewed_node()
         self.speaks_ascii = needs_ascii()
         self.theme_switcher = ThemeSwitcher(self)
         self.saved_scripts: dict[Path, str] = {}
@@ -171,6 +172,7 @@ class LabApp(ShareableApp):
         lab.result_before_switch = None
         lab.is_stepping = is_stepping
         violations = lab.run.violations
+        step = lab.reviewed_step
         try:
             yield lab.run
         except InvalidMove as error:
@@ -178,6 +180,8 @@ class LabApp(ShareableApp):
             pause = True
         if pause or lab.run.violations != violations:
             lab.is_running = False
+        if lab.reviewed_step is not step:
+            lab.select_reviewed_node()
         lab.cursor = max(0, min(lab.cursor, len(lab.run.in_flight) - 1))
         self.redraw()
 
@@ -185,13 +189,15 @@ class LabApp(ShareableApp):
 
     def action_move_cursor(self, rows: int) -> None:
         with self.redraw_after_change():
-            self.lab.cursor += rows
+            self.lab.cursor += 0 if self.lab.is_reviewing else rows
+            self.lab.has_intervened = True
 
     def action_click_message(self, number: int) -> None:
         """Deliver the clicked message if it is already selected, and otherwise select it."""
-        if number == self.lab.selected_message and not self.lab.is_paging:
+        if number == self.lab.selected_message and not self.lab.is_paging and not self.lab.is_reviewing:
             self.action_apply_to_message("deliver")
         else:
+            self.lab.has_intervened = True
             self.action_move_cursor(list(self.lab.run.in_flight).index(number) - self.lab.cursor)
 
     def action_select_node(self, id: str) -> None:
@@ -208,10 +214,14 @@ class LabApp(ShareableApp):
     def action_make_move(self, move: str) -> None:
         with self.redraw_after_change() as run:
             run.make_move(move)
+            self.lab.has_intervened = True
 
     def action_apply_to_message(self, verb: str) -> None:
         if self.lab.selected_message is None:
             self.show_notice("No messages are in flight. Press T to expire the selected node's timer.")
+        elif self.lab.is_reviewing:
+            self.lab.has_intervened = True
+            self.show_notice("Select one of the messages in flight with ↑ and ↓, and press the key again.")
         else:
             self.action_make_move(f"{verb} {self.lab.run.message_name(self.lab.selected_message)}")
 

@@ -135,7 +135,7 @@ def _student_keys(view: LabView, run: StudentRun) -> Iterator[KeyHint]:
         yield "→", "forward"
     if run.position:
         yield "←", "back"
-    if not has_later_steps and not run.violations:
+    if not has_later_steps and not run.violations and not view.is_reviewing:
         if run.in_flight:
             yield "enter", "deliver"
         elif run.nodes[view.node].role is None:
@@ -145,5 +145,7 @@ def _student_keys(view: LabView, run: StudentRun) -> Iterator[KeyHint]:
     yield from (("L", "load edits"), ("O", "open step"))
     if has_later_steps:
         yield "PgDn", "end"
+    if view.is_reviewing:
+        yield "↓", "messages"
     elif not run.violations:
         yield ("W", f"write to {view.node}") if view.node in run.leaders else ("tab", "node")

@@ -46,7 +46,7 @@ def draw_body(view: LabView, width: int, height: int) -> Block:
     run = view.run
     raft_rows_min = EDGE_ROWS + len(run.ids) + MESSAGE_ROWS_KEPT
     if isinstance(run, StudentRun):
-        bottom = draw_own_state(run, width, height)
+        bottom = draw_own_state(run, view.node, width, height)
         guide = draw_student_guide(run, view.notice, width, height - bottom.height - raft_rows_min - FRAME_CELLS)
     else:
         assert isinstance(run, LabRun)

@@ -35,7 +35,8 @@ def lab_picture(view: LabView) -> RaftPicture:
         key="x",
     )
     if isinstance(run, StudentRun):
-        return _with_student_nodes(picture, run)
+        picture = _with_student_nodes(picture, run)
+        return _without_older_flights(picture) if view.is_reviewing else picture
     assert isinstance(run, LabRun)
     return _with_core_nodes(picture, run.cluster)
 
@@ -60,6 +61,14 @@ def _with_student_nodes(picture: RaftPicture, run: StudentRun) -> RaftPicture:
         return picture
     position = run.position_in(picture.history)
     return attrs.evolve(picture, position=position, marks_from=position - 1, current=position)
+
+
+def _without_older_flights(picture: RaftPicture) -> RaftPicture:
+    """Keep only the messages in flight that the last step has sent, and select none."""
+    sent = picture.history.steps[picture.position].sent
+    flights = tuple(flight for flight in picture.flights if flight.message in sent)
+    hidden = len(picture.flights) - len(flights)
+    return attrs.evolve(picture, flights=flights, hidden_flights=hidden, selected_flight=0, message=None)
 
 
 def _chips(values: Mapping[str, str], written: Iterable[str]) -> dict[str, Chip]:

@@ -21,29 +21,30 @@ ROOMY_PRINTED_ROWS_MAX = 4
 LABEL_WIDTH = len(" prints  ")
 
 
-def _current_step(run: StudentRun) -> StudentStep | None:
-    """Return the step that is shown alone. The end of a move with several steps has none."""
-    steps = run.shown_steps
-    return steps[-1] if steps and (run.hidden_steps or len(steps) == 1) else None
-
-
 def _remarks(run: StudentRun) -> list[str]:
-    step = _current_step(run)
-    shown = [step] if step else run.shown_steps if not run.position else []
-    return [text for suspect in run.suspects if any(suspect.step is own for own in shown) for text in suspect.sentences]
+    """Return the remarks about the current step or, before the first move, about the start of the nodes."""
+    suspects = (suspect for suspect in run.suspects if suspect.move == run.position)
+    return [
+        text
+        for suspect in suspects
+        if suspect.step is run.current_step or not suspect.move
+        for text in suspect.sentences
+    ]
 
 
 def draw_student_guide(run: StudentRun, notice: str, width: int, rows_max: int) -> Block:
     """Draw what the step did and what is wrong with it. If the rows are too few, the first of the two is shortened."""
-    step = _current_step(run)
+    step = run.current_step
     if run.position:
         sentence = step_sentence(step) if step else run.record.sentence
     else:
         sentence = "" if run.failure else WELCOME
-    description = wrap_paragraph(sentence, width, "strong")
     trouble = wrap_paragraph(notice, width, "warn") if notice else _trouble(run, width)
     rows_max = max(rows_max, CAPTION_ROWS_MIN)
-    rows = description[: max(1, rows_max - len(trouble))] + trouble
+    rows = wrap_paragraph(sentence, width, "strong")[: max(1, rows_max - len(trouble))] + trouble
+    if step and _remarks(run) and not notice:
+        lines = wrap_paragraph(lines_text(step.lines), width, "quiet", ("Lines that ran:", "quiet"))
+        rows += lines if len(rows) + len(lines) <= rows_max else []
     return Block(width, caption_frame(rows[:rows_max], width, "Your Raft", (), _first_wrong_hint(run), _position(run)))
 
 
@@ -55,9 +56,6 @@ def _trouble(run: StudentRun, width: int) -> list[Line]:
             rows += wrap_paragraph(line.text, width, PLAIN, (f"Line {line.number}:", "bad"))
     if remarks := _remarks(run):
         rows += wrap_paragraph(" ".join(remarks), width, "warn", ("Look here:", "key"))
-        step = _current_step(run)
-        if step and step.lines:
-            rows += wrap_paragraph(lines_text(step.lines), width, "quiet", ("Lines that ran:", "quiet"))
     return rows
 
 
@@ -71,11 +69,11 @@ def _position(run: StudentRun) -> list[Span]:
     return [(f" move {run.position} of {len(run.steps)}{step} ", "quiet")]
 
 
-def draw_own_state(run: StudentRun, width: int, height: int) -> Block:
-    """Draw the student's own variables, and what the step has printed. A low window has only the step's node."""
-    step = _current_step(run)
+def draw_own_state(run: StudentRun, selected_node: str, width: int, height: int) -> Block:
+    """Draw the student's own variables, and what the step has printed. A low window has at most two nodes."""
+    step = run.current_step
     is_roomy = height >= ROOMY_HEIGHT
-    ids = run.ids if is_roomy else [step.node if step else run.ids[0]]
+    ids = [id for id in run.ids if is_roomy or id in (selected_node, step and step.node)]
     block = Block(width)
     if any(state.variables for state in run.nodes.values()):
         for id in ids:
@@ -104,7 +102,7 @@ def _variables_row(run: StudentRun, id: str, step: StudentStep | None, width: in
 
 def step_page(run: StudentRun) -> list[str]:
     """Return all that is known about the step that is shown, and every variable of every node."""
-    step = _current_step(run)
+    step = run.current_step
     lines = [] if step else [run.record.sentence]
     for shown in [step] if step else run.shown_steps:
         lines += _step_lines(shown, has_lines=step is not None)

@@ -3,6 +3,8 @@
 import attrs
 
 from swarmtui.lab.base_run import BaseRun, Played
+from swarmtui.lab.student.records import StudentStep
+from swarmtui.lab.student_run import StudentRun
 
 RUN_INTERVAL_S = 0.6
 
@@ -21,6 +23,7 @@ class LabView:
     hint: int = 0  # the challenge's hint that is being shown, numbered from 1, or 0 for none
     is_running: bool = False  # moves are played automatically
     is_stepping: bool = False  # the user has made a move or a selection since turning a page
+    has_intervened: bool = False  # the user has selected a message or made a move
     # Switching a rule on or off replays the run up to the first move that now has a different result. This is the
     # result that the move had before, which the screen shows beside the new one until the user's next action.
     result_before_switch: Played | None = None
@@ -31,6 +34,19 @@ class LabView:
     def is_paging(self) -> bool:
         """Whether a scene is being read page by page. Nothing is selected then."""
         return bool(self.run.page_start_positions) and not self.is_stepping
+
+    @property
+    def is_reviewing(self) -> bool:
+        """Whether the user only steps through a run of their own Raft. Its many unused messages are hidden then."""
+        return isinstance(self.run, StudentRun) and bool(self.run.script.steps) and not self.has_intervened
+
+    @property
+    def reviewed_step(self) -> StudentStep | None:
+        return self.run.current_step if isinstance(self.run, StudentRun) and self.is_reviewing else None
+
+    def select_reviewed_node(self) -> None:
+        if step := self.reviewed_step:
+            self.node = step.node
 
     @property
     def selected_node(self) -> str:

@@ -29,7 +29,7 @@ class Program:
         self.raft = _find_class(self.module)
         for name in HANDLERS:
             _check_handler(self.raft, name)
-        self._initial_variables = dict(_shared_variables(self.module))
+        self._initial_variables = self._describe_shared_variables()
         self._changed_variables: list[str] = []
 
     def separate_class(self) -> type[Node]:
@@ -39,10 +39,16 @@ class Program:
     def changed_shared_variables(self) -> list[str]:
         """Return the names of the variables outside the nodes that have changed since the file was loaded."""
         if not self._changed_variables:  # one of them may be a growing list, which is slow to describe again
-            variables = self.supervisor.call("A variable's repr", dict, _shared_variables(self.module))
+            variables = self._describe_shared_variables()
             changed = [name for name, text in variables.items() if self._initial_variables.get(name) != text]
             self._changed_variables = changed
         return self._changed_variables
+
+    def _describe_shared_variables(self) -> dict[str, str]:
+        try:
+            return self.supervisor.call("repr", lambda: dict(_shared_variables(self.module)))
+        except Failed:  # a faulty __repr__ is no mistake in Raft
+            return {}
 
     def _execute(self) -> ModuleType:
         path = self.supervisor.path

@@ -42,7 +42,7 @@ class Signs:
         self._nodes = history.nodes
         self._disks = disks
         self._majority = len(disks) // 2 + 1
-        self._votes: dict[tuple[str, int], str] = {}  # by voter and term
+        self._votes: dict[tuple[str, int], list[str]] = {}  # the candidates, by voter and term
 
     def look_at_message(self, id: str, target: str, message: Message) -> None:
         if isinstance(message, RequestVoteReply):
@@ -56,7 +56,7 @@ class Signs:
     def look_at_new_leader(self, id: str) -> None:
         self._look_at_vote(id, id)
         term = self._nodes[id].current_term
-        count = sum(self._votes.get((voter, term)) == id for voter in self._disks)
+        count = sum(id in self._votes.get((voter, term), ()) for voter in self._disks)
         if count < self._majority:
             sentence = f"{id} leads, but only {count} of {len(self._disks)} nodes voted for it in term {term}."
             self._add(SignKind.TOO_FEW_VOTES, id, sentence)
@@ -98,9 +98,10 @@ class Signs:
 
     def _look_at_vote(self, voter: str, candidate: str) -> None:
         term = self._nodes[voter].current_term
-        first_choice = self._votes.setdefault((voter, term), candidate)
-        if first_choice != candidate:
-            sentence = f"{voter} has now voted for both {first_choice} and {candidate} in term {term}."
+        candidates = self._votes.setdefault((voter, term), [])
+        candidates.append(candidate)
+        if candidates[0] != candidate:
+            sentence = f"{voter} has now voted for both {candidates[0]} and {candidate} in term {term}."
             self._add(SignKind.TWO_VOTES, voter, sentence)
         disk = self._disks[voter]
         if (disk.current_term, disk.voted_for) != (term, candidate):

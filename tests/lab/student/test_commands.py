@@ -131,3 +131,17 @@ def test_check_runs_no_python(lab):
     assert "swarmtui lab test a.py" in error
     assert lab("check", "run.lab")[0] == 0
     assert not Path("ran").exists()
+
+
+@pytest.mark.parametrize(
+    ("words", "code", "error"),
+    [
+        (("a.py",), 1, "needs a terminal; without one, use: swarmtui lab test a.py"),
+        (("a.py", "--without", "vote-once"), 2, "does not apply to your own Raft"),
+        (("figure-8", "run.lab"), 2, "can follow only a Python file"),
+    ],
+)
+def test_playing_by_hand_refuses_what_it_cannot_do(lab, words, code, error):
+    result = lab(*words)
+    assert result[0] == code
+    assert error in result[2]

@@ -101,7 +101,11 @@ OLD_ENTRY = f"{ELECT_N1}; partition n1; write n1; timeout n2; settle"
         ("follower-log-not-saved", f"{WRITE}; settle", "n2 confirms entries that it has not persisted."),
         ("append-does-not-reset-timer", ELECT_N1, "but does not reset its election timer."),
         ("candidate-never-tries-again", "timeout n1", "n1 is a candidate whose election timer is not running."),
-        ("former-leader-has-no-timer", f"{ELECT_N1}; write n1; timeout n1 election; timeout n2; settle", "is not running."),
+        (
+            "former-leader-has-no-timer",
+            f"{ELECT_N1}; write n1; timeout n1 election; timeout n2; settle",
+            "is not running.",
+        ),
         ("vote-kept-in-new-term", f"{ELECT_N1}; timeout n2; settle", "keeps its vote for n1 from an earlier term."),
     ],
 )

@@ -26,7 +26,7 @@ from tests.system.promises.released import FORMAT_1
 
 SURFACE = Path(__file__).parents[2] / "data" / "surface.json"
 REFERENCE = Path(__file__).parents[3] / "docs" / "reference" / "python.md"
-MODULES = ("swarmtui", "swarmtui.client")
+MODULES = ("swarmtui", "swarmtui.client", "swarmtui.lab.kit")
 FACADE = (
     "kv",
     "services",
