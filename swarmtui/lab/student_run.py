@@ -85,6 +85,11 @@ class StudentRun(BaseRun):
         return None if self.hidden_steps else self.record.failure
 
     @property
+    def will_fail(self) -> bool:
+        """Whether the run fails by its last move, at whatever position it is now."""
+        return self._all_records[-1].failure is not None
+
+    @property
     def suspects(self) -> list[Suspect]:
         """The steps at which the whole run goes wrong, if it fails."""
         return find_suspects(self._all_records)

@@ -5,7 +5,7 @@ from itertools import groupby
 from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.caption import client_row
 from swarmtui.console.drawing.frame import FRAME_CELLS
-from swarmtui.console.drawing.ink import PLAIN, Line, Pen, one_line, shorten, term_ink
+from swarmtui.console.drawing.ink import PLAIN, Line, Pen, Span, one_line, shorten, term_ink
 from swarmtui.console.raft_screen.block import Block
 from swarmtui.console.raft_screen.layout import EDGE_ROWS, draw_raft_screen
 from swarmtui.lab.base_run import BaseRun
@@ -26,9 +26,6 @@ OUTCOME_INKS = {RequestOutcome.PENDING: "warn", RequestOutcome.ACKNOWLEDGED: "go
 
 
 def draw_header(run: BaseRun, width: int) -> Line:
-    names = ", ".join(violation.name for violation in run.violations)
-    word = "FAILED" if isinstance(run, StudentRun) else "VIOLATION"
-    verdict = (f" ✗ {word}: {names} ", "bad-fill") if names else (" ✓ no violation ", "good-fill")
     name = shorten(one_line(run.script.name), NAME_LETTERS_MAX) or "Raft lab"
     terms = sorted(((term, id) for id, term in run.leaders.items()), reverse=True)
     leaders: list[Clause] = []
@@ -37,7 +34,15 @@ def draw_header(run: BaseRun, width: int) -> Line:
         verb = "leads" if len(ids) == 1 else "lead"
         leaders.append([[(f"{' '.join(ids)} {verb}", "leader"), (f" term {term}", term_ink(term))]])
     clauses = leaders or [[[("no leader", "quiet")]]]
-    return header_row([(f" {name} ", "strong"), verdict], clauses, [(" SIMULATED ", "held-fill")], width)
+    return header_row([(f" {name} ", "strong"), _verdict(run)], clauses, [(" SIMULATED ", "held-fill")], width)
+
+
+def _verdict(run: BaseRun) -> Span:
+    if names := ", ".join(violation.name for violation in run.violations):
+        return f" ✗ {'FAILED' if isinstance(run, StudentRun) else 'VIOLATION'}: {names} ", "bad-fill"
+    if isinstance(run, StudentRun) and run.will_fail:
+        return " this run fails later ", "warn-fill"
+    return " ✓ no violation ", "good-fill"
 
 
 def draw_body(view: LabView, width: int, height: int) -> Block:

@@ -66,6 +66,8 @@ def _requests(step: StudentStep) -> Departures:
                     yield SAFETY, f"sends a prev_log_term that is not the term of its entry {previous}"
                 elif request.entries != log[previous + 1 : previous + 1 + len(request.entries)]:
                     yield SAFETY, f"sends entries that are not those after prev_log_index={previous} in its log"
+                elif not request.entries and previous < step.after.last_index:
+                    yield PROGRESS, f"sends no entries, although its log has some after prev_log_index={previous}"
 
 
 def _received(step: StudentStep) -> Departures:
@@ -120,7 +122,8 @@ def _vote_request(step: StudentStep, request: RequestVote) -> Departures:
     if is_granted and step.after.voted_for != request.candidate_id:
         yield SAFETY, f"grants its vote, but its voted_for is {step.after.voted_for}"
     if not is_granted and is_up_to_date and is_free:
-        yield PROGRESS, "grants no vote, although it has not voted in this term and the candidate's log is up-to-date"
+        answer = "refuses its vote" if reply else "sends no reply"
+        yield PROGRESS, f"{answer}, although it has not voted in this term and the candidate's log is up-to-date"
 
 
 def _append_request(step: StudentStep, request: AppendEntries) -> Departures:

@@ -20,6 +20,7 @@ from swarmtui.lab.student.stages import STAGES, Stage, with_remaining_stages
 RUNS_FACTOR_WITH_LEADS = (
     4  # a stage plays this many times its runs once it has seen a sign, which right code rarely shows
 )
+SHRINKING_S_MIN = 5.0  # even after the time limit, because a long run explains little
 FIRST_REPEATED_RUNS = 20
 REPEATED_RUN_INTERVAL = 100
 
@@ -81,8 +82,13 @@ class Examination:
 
     def _shortened(self, stage: Stage, found: Outcome) -> Verdict:
         progress = Progress(self._finished, self._runs, self._runs, is_shortening=True)
-        seed = f"{self._seed} shorter"
-        best = shortest(self._program, stage, found, seed, lambda: self._on_progress(progress))
+        deadline = max(self._end, time.monotonic() + SHRINKING_S_MIN)
+
+        def has_time() -> bool:
+            self._on_progress(progress)
+            return time.monotonic() < deadline
+
+        best = shortest(self._program, stage, found, f"{self._seed} shorter", has_time)
         results = self._results_with_failure(stage)
         for outcome in (best, found):
             if check_repetition(self._program, outcome):  # shrinking may have found a run that depends on shared state

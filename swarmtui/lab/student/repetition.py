@@ -6,6 +6,7 @@ repeated with a separate copy of the file for each node.
 
 from swarmtui.lab.student.cluster import StudentCluster
 from swarmtui.lab.student.failures import Failure, FailureKind
+from swarmtui.lab.student.moves import Packet
 from swarmtui.lab.student.program import Program
 from swarmtui.lab.student.runs import Outcome, replay
 from swarmtui.util.prose import join_names
@@ -32,10 +33,14 @@ NOT_REPEATABLE = Failure(
 
 def _observation(outcome: Outcome) -> list[object]:
     """Return what the run did. Messages are compared as text, since each copy of the file has its own classes."""
-    moves = [(move.kind, move.node, move.packet and repr(move.packet.message)) for move in outcome.run.moves]
+    moves = [(move.kind, move.node, _describe_packet(move.packet)) for move in outcome.run.moves]
     if outcome.failure:  # a node may have been stopped halfway through a handler
         return [moves, outcome.failure.kind]
     return [moves, *(_state(outcome.cluster, id) for id in outcome.cluster.ids)]
+
+
+def _describe_packet(packet: Packet | None) -> object:
+    return packet and (packet.place, repr(packet.message))
 
 
 def _state(cluster: StudentCluster, id: str) -> object:

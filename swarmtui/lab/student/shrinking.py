@@ -16,13 +16,15 @@ SMALLEST_SIZE = 3
 MOSTLY_SMALL_SIZES = (3, 3, 3, 5)
 
 
-def shortest(program: Program, stage: Stage, found: Outcome, seed: str, on_run: Callable[[], None]) -> Outcome:
-    """Shrink the run. If it stays long, look for others, because the same mistake often has a shorter run."""
+def shortest(program: Program, stage: Stage, found: Outcome, seed: str, has_time: Callable[[], bool]) -> Outcome:
+    """Shrink the run. If it stays long, look for others, because the same mistake often has a shorter run.
+
+    `has_time` is called before every run.
+    """
     last_call = program.supervisor.calls + CALLS_MAX
 
     def may_continue() -> bool:
-        on_run()
-        return program.supervisor.calls < last_call
+        return has_time() and program.supervisor.calls < last_call
 
     best = _shrink(program, found, may_continue)
     search = Search(program, stage, seed, MOSTLY_SMALL_SIZES)

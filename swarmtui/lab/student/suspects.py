@@ -20,7 +20,7 @@ class Suspect(NamedTuple):
 
 def find_suspects(played: Sequence[PlayedMove]) -> list[Suspect]:
     """Return the first steps with a remark that fits the run's failure. `played[0]` is the start of the nodes."""
-    failure = played[-1].failure
+    failure = played[-1].failure if played else None
     if failure is None:
         return []
     has_restart = any(step.kind is MoveKind.START for move in played[1:] for step in move.steps)

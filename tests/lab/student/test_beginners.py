@@ -121,6 +121,9 @@ def test_a_shared_variable_that_changes_nothing_is_allowed():
     assert examine(edited_solution(edits), short_stages(5)).failure is None
 
 
-def test_code_whose_runs_do_not_repeat_is_told_so():
-    edits = [(CLASS, f"import time\n{CLASS}"), ("self.current_term += 1", "self.current_term += time.time_ns()")]
+@pytest.mark.parametrize(
+    "line", ["self.current_term += time.time_ns()", "self.peers = random.sample(self.peers, len(self.peers))"]
+)
+def test_code_whose_runs_do_not_repeat_is_told_so(line):
+    edits = [(CLASS, f"import random, time\n{CLASS}"), ("self.current_term += 1", f"self.current_term += 1; {line}")]
     assert examine(edited_solution(edits)).failure.kind is FailureKind.NOT_REPEATABLE

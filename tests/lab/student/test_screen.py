@@ -107,7 +107,7 @@ def test_time_that_passes_is_shown_one_step_at_a_time():
         assert app.lab.run.current_step is not step
         await pilot.press("left")
         assert app.lab.run.current_step is step
-        assert "no violation" in words(app)
+        assert "this run fails later" in words(app)
         await pilot.press("pagedown")
         assert "FAILED: No progress" in words(app)
 

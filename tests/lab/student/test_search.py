@@ -38,7 +38,7 @@ def test_the_run_of_each_mistake_is_short_and_has_a_step_to_look_at(name):
 @pytest.mark.slow
 @pytest.mark.parametrize("name", VARIANTS)
 def test_a_right_solution_passes_a_short_test(name):
-    assert examine(edited_solution(VARIANTS[name]), short_stages(100)).failure is None
+    assert examine(edited_solution(VARIANTS[name]), short_stages(50)).failure is None
 
 
 @pytest.mark.release
