@@ -26,7 +26,6 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.options.share import share_address
 from swarmtui.commands.selection.project import selecting_options
 from swarmtui.interpreter.exit_codes import DONE
-from swarmtui.interpreter.formats import Style
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.exception_groups import primary_error
 lazy from swarmtui.cli.lab import run_lab
@@ -64,7 +63,7 @@ def run_follow_up(command: Command, context: Context, arguments: Arguments, term
             if isinstance(request, WriteSkeleton):
                 return write_skeleton(context, request)
             if isinstance(request, ExamineRafts):
-                return run_test(context, request, is_for_people=terminal.form.style is Style.TABLE)
+                return run_test(context, request, terminal)
             if isinstance(request, OpenConsole):
                 return _open_console(request, command, context, share, run)
     except CommandFailed as error:

@@ -10,11 +10,13 @@ from swarmtui.commands.framework.follow_ups import ExamineRafts, OpenOwnRaft, Wr
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row, WaitProgress
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.interpreter.exit_codes import DONE, FAILED, USAGE
+from swarmtui.interpreter.formats import Style
+from swarmtui.interpreter.terminal import Terminal
 from swarmtui.lab.script import Script, find_script
 from swarmtui.lab.student.batch import examine_files
 from swarmtui.lab.student.failures import FailureKind
 from swarmtui.lab.student.records import Examine, Progress, StageStatus, Verdict
-from swarmtui.lab.student.report import found_script, report_text, report_value
+from swarmtui.lab.student.report import found_script, report_text, report_value, wrapped
 from swarmtui.lab.student.stages import STAGES
 lazy from swarmtui.cli.lab import show_run
 lazy from swarmtui.lab.student_run import StudentRun
@@ -65,14 +67,17 @@ def open_own_raft(context: Context, request: OpenOwnRaft, share: Share | None) -
         return show_run(context, run, share)
 
 
-def run_test(context: Context, request: ExamineRafts, *, is_for_people: bool) -> int:
+def run_test(context: Context, request: ExamineRafts, terminal: Terminal) -> int:
     """Test the files, print a report for one file or a table for several, and return the exit code."""
     verdicts = _wait_for_verdicts(context, request)
     if len(verdicts) == 1:
         [name] = request.files
         [verdict] = verdicts
-        context.out.show(Document(report_value(name, request.seed, verdict), report_text(name, request.seed, verdict)))
-        if is_for_people and context.place.can_show_console and _has_run_to_show(verdict):
+        text = report_text(name, request.seed, verdict)
+        if terminal.width is not None:
+            text = wrapped(text, terminal.width)
+        context.out.show(Document(report_value(name, request.seed, verdict), text))
+        if terminal.form.style is Style.TABLE and context.place.can_show_console and _has_run_to_show(verdict):
             with StudentRun(context.place.working_directory / name, name, found_script(name, verdict)) as run:
                 run.go_to_first_wrong_step()
                 return show_run(context, run, None) or FAILED

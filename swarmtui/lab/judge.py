@@ -12,7 +12,6 @@ import attrs
 
 from swarmtui.lab.client import LabClient, LabRequest, RequestOutcome
 from swarmtui.lab.node import LabNode
-from swarmtui.lab.student.failures import FailureKind
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.sim.nodes.invariants import Observer
 
@@ -29,7 +28,7 @@ class Harm(enum.StrEnum):
 class Violation:
     """A violation as it is shown. `term` is set only for two leaders, and is the term that they share."""
 
-    harm: Harm | FailureKind  # the second for a student's code
+    harm: enum.StrEnum  # a Harm or, for a student's code, a FailureKind
     detail: str
     term: object = None
 
@@ -43,7 +42,7 @@ class Judge:
 
     def __init__(self, nodes: Mapping[str, LabNode], client: LabClient) -> None:
         self.observer = Observer(nodes)
-        self.violations: dict[Harm | FailureKind, Violation] = {}
+        self.violations: dict[enum.StrEnum, Violation] = {}
         self._nodes = nodes
         self._client = client
 

@@ -17,9 +17,7 @@ from swarmtui.lab.student.search import Search
 from swarmtui.lab.student.shrinking import shortest
 from swarmtui.lab.student.stages import STAGES, Stage, with_remaining_stages
 
-RUNS_FACTOR_WITH_LEADS = (
-    4  # a stage plays this many times its runs once it has seen a sign, which right code rarely shows
-)
+RUNS_FACTOR_WITH_LEADS = 4  # right code rarely shows a sign, so the longer search rarely costs it time
 SHRINKING_S_MIN = 5.0  # even after the time limit, because a long run explains little
 FIRST_REPEATED_RUNS = 20
 REPEATED_RUN_INTERVAL = 100

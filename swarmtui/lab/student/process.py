@@ -17,6 +17,7 @@ from swarmtui.lab.student.records import Examine, Play, PlayedMove, Progress, Ve
 from swarmtui.lab.syntax import InvalidMove
 
 SILENCE_S_MAX = 30.0
+LAST_WAIT_S = 1.0  # the deadline may have passed while Ctrl-Z had stopped both processes
 
 type Answer = Progress | Verdict | PlayedMove | InvalidMove | Failure
 
@@ -57,7 +58,7 @@ class StudentProcess:
 
     def receive(self) -> Answer:
         """Wait for the next answer. Return a failure if the process has ended, or stays silent until the deadline."""
-        if not self.connection.poll(max(0.0, self.deadline - time.monotonic())):
+        if not self.connection.poll(max(LAST_WAIT_S, self.deadline - time.monotonic())):
             self._process.kill()
             problem = f"Your code has not returned for {SILENCE_S_MAX:g} s."
             advice = "Look for a call that waits, and for a loop with a bare 'except:' in it."

@@ -1,5 +1,6 @@
 """The text and the JSON of a verdict."""
 
+import textwrap
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -13,6 +14,7 @@ from swarmtui.lab.student.suspects import Suspect, find_suspects
 FIRST_CALM_STEPS = 12
 STEPS_BEFORE_SUSPECT = 2
 SENT_SHOWN_MAX = 5
+WIDTH_MIN = 40
 INDENT = " " * 7
 
 
@@ -70,6 +72,15 @@ def report_text(name: str, seed: int, verdict: Verdict) -> str:
         paragraphs.append(list(_run_lines(verdict.played, suspects)))
         paragraphs.append([*failure_lines(name, failure), *_first_wrong_lines(verdict, suspects)])
     return "\n\n".join("\n".join(lines) for lines in paragraphs if lines)
+
+
+def wrapped(report: str, width: int) -> str:
+    """Break the report's long lines between words, and indent what follows a break."""
+    lines = []
+    for line in report.split("\n"):
+        indent = " " * (len(line) - len(line.lstrip(" -.0123456789")) + 2)
+        lines += textwrap.wrap(line, max(width, WIDTH_MIN), subsequent_indent=indent, break_on_hyphens=False) or [""]
+    return "\n".join(lines)
 
 
 def _traceback_lines(name: str, failure: Failure) -> Iterator[str]:

@@ -7,6 +7,7 @@ import pytest
 
 from swarmtui.cli.main import main
 from swarmtui.lab.student import process
+from swarmtui.lab.student.report import wrapped
 from tests.lab.student.mistakes import MISTAKES, edited_solution
 
 GUIDE = Path(__file__).parents[3] / "docs/guides/own-raft.md"
@@ -121,6 +122,16 @@ def test_code_that_waits_forever_is_ended(lab, monkeypatch):
 @pytest.mark.parametrize("words", [("--seconds", "0"), ("--seconds", "nan"), ("--seed", "x")])
 def test_an_invalid_option_is_refused(lab, words):
     assert lab("test", "a.py", *words)[0] == 2
+
+
+def test_a_terminal_gets_lines_that_are_broken_between_words():
+    report = "a.py\n\n  1. n1 receives n2's RequestVoteReply(term=1, vote_granted=True)."
+    assert wrapped(report, 50).splitlines() == [
+        "a.py",
+        "",
+        "  1. n1 receives n2's RequestVoteReply(term=1,",
+        "       vote_granted=True).",
+    ]
 
 
 def test_check_runs_no_python(lab):
