@@ -127,7 +127,7 @@ def _stage_progress(progress: Progress) -> WaitProgress:
 
 
 def _row(name: str, seed: int, verdict: Verdict) -> Row:
-    passed = [stage.name for stage in verdict.stages if stage.status is StageStatus.PASSED]
+    passed = [stage.name for stage in verdict.stages if stage.status in (StageStatus.PASSED, StageStatus.CUT_SHORT)]
     failure = verdict.failure
     cells = {"stages": ", ".join(passed) or "none", "failure": f"{failure.kind}: {failure.detail}" if failure else ""}
     return Row(report_value(name, seed, verdict), cells)

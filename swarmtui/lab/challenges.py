@@ -78,7 +78,7 @@ CHALLENGES: Mapping[str, Challenge] = {
             Harm.WRITE_LOST,
             11,
             (
-                "Stall a follower's disk with f. It still tells the leader that it has each entry.",
+                "Stall a follower's disk with F. It still tells the leader that it has each entry.",
                 "Keep the third node from getting the write, then crash and restart the follower.",
                 "Two nodes without the write are a majority. Let them elect a leader.",
             ),

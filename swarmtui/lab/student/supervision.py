@@ -56,14 +56,14 @@ class Supervisor:
     @contextmanager
     def watching(self) -> Iterator[None]:
         """Keep the output and watch for endless loops. This needs the main thread."""
-        previous_handler = signal.signal(signal.SIGVTALRM, self._tick)
-        signal.setitimer(signal.ITIMER_VIRTUAL, TICK_S, TICK_S)
+        previous_handler = signal.signal(signal.SIGPROF, self._tick)
+        signal.setitimer(signal.ITIMER_PROF, TICK_S, TICK_S)
         try:
             with redirect_stdout(self.printed), redirect_stderr(self.printed):
                 yield
         finally:
-            signal.setitimer(signal.ITIMER_VIRTUAL, 0)
-            signal.signal(signal.SIGVTALRM, previous_handler)
+            signal.setitimer(signal.ITIMER_PROF, 0)
+            signal.signal(signal.SIGPROF, previous_handler)
 
     def call[T](self, subject: str, function: Callable[..., T], *arguments: object) -> T:
         """Call a function that runs the student's code. Raises Failed, with a sentence about `subject`."""
