@@ -27,7 +27,7 @@ def words_in(screen: str, widget) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("size", SIZES)
-def test_no_hint_is_cut_off(ui, size):
+def test_no_hint_is_cut_off(ui, size, scripted_story):
     async def scene(app, cluster, pilot):
         main = app.main_screen
 
@@ -55,7 +55,7 @@ def test_no_hint_is_cut_off(ui, size):
         await run_for(app, cluster, 12)
         if "Too fast" in await press(app, pilot):  # only where it has room
             await check_what_happened_hint("Too fast")
-        assert re.match("PgDn next PgUp back space live[^…]*$", words_in(await press(app, pilot, "i"), main.time_bar))
+        assert re.match("PgDn next PgUp back space live[^…]*$", words_in(await press(app, pilot, "I"), main.time_bar))
 
     ui(scene, size)
 

@@ -63,9 +63,6 @@ class ScriptedCluster(ScriptedNodes):
         )
         self.emit(LogSeen(node, LogLines(lines, 1, member.last, member.commit)))
 
-    def follow_messages(self, managers: frozenset[str]) -> None:
-        self.watched_managers = managers
-
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         known = () if restart else self.followed
         fresh = [task for task in tasks if task not in known]
@@ -160,7 +157,7 @@ class ScriptedCluster(ScriptedNodes):
                     member.side = 0
                     if not member.lives:
                         self.bring_back(member.name)
-                self.faults.clear()
+                self.faults[:] = [fault for fault in self.faults if fault.kind == "pace" and "--keep-pace" in names]
                 self.emit_host_report()
             case "drain" | "activate":
                 (self.drained.update if verb == "drain" else self.drained.difference_update)(names)
