@@ -74,6 +74,31 @@ class OpenLab(FollowUp):
 
 
 @attrs.frozen
+class OpenOwnRaft(FollowUp):
+    """Open the lab on a student's file, with the moves of a saved run if one is named."""
+
+    file: str
+    saved_run: str | None
+    node_count: str | None  # the text of --nodes, not yet validated
+
+
+@attrs.frozen
+class WriteSkeleton(FollowUp):
+    """Write the skeleton of a student's Raft to a new file."""
+
+    file: str
+
+
+@attrs.frozen
+class ExamineRafts(FollowUp):
+    """Search each student's file for a run that fails. `seconds` limits the search in each file."""
+
+    files: tuple[str, ...]
+    seed: int
+    seconds: float | None
+
+
+@attrs.frozen
 class OpenLesson(FollowUp):
     """Play a lesson, or with `is_tour` the tour of `demo`."""
 
