@@ -399,6 +399,7 @@ class ConsoleApp(ShareableApp):
             capabilities=self.state.model.capabilities,
             shows_raft=self.main_screen.facts.shows_raft,
             shows_raft_layout=self.main_screen.facts.shows_raft_layout,
+            shows_raft_screen=self.main_screen.facts.shows_messages and not self.IS_LESSON,
             custom_keys=self.custom_keys,
         )
         self.push_screen(TextPage("Keys and symbols", lines, ascii_only=self.state.ascii_only))

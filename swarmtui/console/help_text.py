@@ -23,6 +23,7 @@ from swarmtui.console.keys.table import (
 from swarmtui.console.keys.user_keys import CustomKey, key_hints, shown_key
 from swarmtui.console.model.capabilities import LOCAL_CLUSTER, Capabilities
 from swarmtui.console.output_follower import SWARM_SERVICES_MAX
+from swarmtui.console.raft_screen.signs import SIGNS
 
 SERVICES_TITLE = "SERVICES AND THEIR OUTPUT"
 LEGEND = (
@@ -35,11 +36,6 @@ LEGEND = (
     "  ╳   a partition",
     "  ▐ red ▌ its value of the key that you used last; red? was seen earlier",
     "",
-    "THE RAFT SCREEN (f on the nodes): each manager's own steps",
-    "  ← → step   ↑ ↓ message   { } election or fault   tab node   space live",
-    "  ──▶ has arrived    ┄┄✗ was lost    ╌╌▷ is in flight, or has not arrived",
-    "  * has just changed    3/t2 the entry at index 3, from term 2",
-    "",
     "REPLICATED LOG: a row per manager, a box per entry, a colour per term",
     "  [3] committed, from term 3     (3) stored, not yet known committed",
     "  !3! conflicts with a committed entry, and will be overwritten",
@@ -49,6 +45,15 @@ LEGEND = (
     "CONNECTIONS to published ports, in each second",
     "  ▂▅▇ served   ◐ some waited   ✗ some failed   ╳ the port was closed",
     "  ░▒▓ served during an update, by old tasks, by both or by new tasks",
+    "",
+)
+RAFT_SCREEN_HELP = (
+    "THE RAFT SCREEN (f on the nodes): each manager's own steps",
+    "  ← → step   ↑ ↓ message   { } election or fault   tab node   space pause",
+    *(f"  {sign:7}{meaning}" for sign, meaning in SIGNS),
+    "  An entry counts only once it is on disk. A value changes when its entry",
+    "  is applied. prevLogIndex names the entry before those in the message.",
+    "  - slows the messages down, and :pace stop stops all timers.",
     "",
 )
 SERVICE_LEGEND = (
@@ -102,16 +107,19 @@ def help_lines(
     capabilities: Capabilities = LOCAL_CLUSTER,
     shows_raft: bool = True,
     shows_raft_layout: bool = True,
+    shows_raft_screen: bool = False,
     custom_keys: Sequence[CustomKey] = (),
 ) -> list[str]:
     """Return the help page. `replay` and `lesson` adapt it to those applications; `shows_raft` adds Raft's legend.
 
-    It begins with the keys for what the layout shows.
+    It begins with the keys for what the screen shows.
     """
     is_swarm = not capabilities.is_local
     begins_with_services = not is_swarm and not shows_raft_layout
     intro = choose_intro(capabilities, shows_raft=shows_raft, shows_raft_layout=shows_raft_layout)
     lines = ["WHAT YOU SEE", *(f"  {line}" for line in intro.summary), ""]
+    if shows_raft_screen:
+        lines = [*RAFT_SCREEN_HELP, *lines]
     reworded: dict[str, str] = {}
     if lesson:
         reworded["app.leave"] = "quit and delete the lesson's cluster"
@@ -177,6 +185,6 @@ def help_lines(
     if is_swarm:
         lines += SWARM_SYMBOLS
     elif shows_raft:
-        lines += LEGEND
+        lines += LEGEND if shows_raft_screen else (*LEGEND, *RAFT_SCREEN_HELP)
     lines += SERVICE_LEGEND
     return lines[:-1]  # without the blank line after the last section

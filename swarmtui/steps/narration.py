@@ -99,7 +99,7 @@ class _Narration:
             case Cause.SNAPSHOT_INSTALLED:
                 return f"replaces its state and its log with the leader's snapshot, up to entry {after.snapshot}"
             case Cause.CONNECTED:
-                return f"is connected again, and {self._sending()}"
+                return f"gets a new connection, and {self._sending()}"
         return self._sending()
 
     def _sending(self) -> str:
@@ -119,7 +119,7 @@ class _Narration:
         if self.step.rule == "dial-refused" or self.step.cause == Cause.LEADER_LOST:
             cause = "finds the leader's port closed"
         else:
-            cause = "has heard from no leader before its election timer ran out"
+            cause = "sees its election timer run out"
         match after.role:
             case Role.PRE_CANDIDATE:
                 return f"{cause}, so it asks who would vote for it in term {after.term + 1}"
@@ -268,7 +268,7 @@ class _Narration:
             return f"accepts the heartbeat, because {matches}"
         if discarded := before.entries_missing_from(self.after):
             lost = name_entries(discarded, before, self.entries)
-            return f"accepts, because {matches}; it discards its {lost} for the leader's{self._disk_note()}"
+            return f"discards its {lost} for the leader's; it accepts because {matches}{self._disk_note()}"
         if not self._appended:
             return f"already has {name_indexes(append.indexes)}, so its log does not change"
         return f"appends {self._name(self._appended)}, because {matches}{self._disk_note()}"

@@ -18,10 +18,10 @@ from swarmtui.console.lesson_view import arrange_lesson
 from swarmtui.console.panes.teaching.lesson_panel import ANSWER_LETTERS_MAX
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
-from swarmtui.lessons.lesson import MessageTopic
 from swarmtui.lessons.progress import finished_lessons
 from tests.console.support.driver import press
 from tests.console.support.fake_cluster import ScriptedCluster
+from tests.console.support.lab_steps import ELECTION, steps_seen
 from tests.console.support.raw_input import type_burst
 from tests.console.support.scenes import run_for
 
@@ -109,9 +109,6 @@ def test_a_lessons_panes_fill_the_screen_without_the_graph(
     assert WRITES not in regions
     assert shows_what_happened or WHAT_HAPPENED not in regions
     assert sum(region.height for region in regions.values()) == height
-    for topic in MessageTopic:
-        regions = arrange_lesson(needs, shows_what_happened=shows_what_happened, topic=topic)
-        assert sum(region.area for region in regions.values()) == 80 * height
 
 
 def test_a_failed_step_ends_the_lesson_and_offers_a_restart():
@@ -179,7 +176,7 @@ def test_an_exercise_shows_its_goals_and_hints_asks_nothing_and_names_a_broken_r
     assert lesson.name not in finished_lessons()
 
 
-def test_messages_get_lanes_and_page_down_belongs_to_a_replay_only_while_it_is_open():
+def test_page_down_belongs_to_a_replay_only_while_it_is_open():
     cluster, lesson, player = ScriptedCluster(), find_lesson("kill-leader", Path()), Player(AsyncMock())
     app = LessonApp(
         cluster.manifest, cluster, lesson, player, AsyncMock(), now=lambda: cluster.now, paint_interval_s=None
@@ -190,19 +187,17 @@ def test_messages_get_lanes_and_page_down_belongs_to_a_replay_only_while_it_is_o
             await cluster.wait_until_started()
             cluster.open()
             await run_for(app, cluster, 7)
-            player.variables = {"kv-version.colour": str(app.state.model.log.last_index - 1)}
+            cluster.emit(steps_seen(ELECTION, cluster.now))
+            await run_for(app, cluster, 1)
+            player.variables = {"kv-version.colour": "3"}
             while not app.page_entry:
                 await press(app, pilot, "pagedown")
             page = app.course.page
-            rows = (await press(app, pilot)).splitlines()
-            card = next(row for row in rows if "┏" in row)
-            arrow = next(row for row in rows if "─ AppendEntries ─" in row)
-            assert card.index("┏") < arrow.index("●") < card.index("┓")
-            assert "step 2 of" in await press(app, pilot, "I", "pagedown")
-            while app.state.held_view is not None:
-                await press(app, pilot, "pagedown")
+            assert "commits entry 3" in await press(app, pilot)
+            await press(app, pilot, "I", "home", "pagedown")
+            assert app.state.held_view is not None
             assert app.course.page is page
-            await press(app, pilot, "pagedown")
+            await press(app, pilot, "escape", "pagedown")
             assert app.course.page is not page
 
     asyncio.run(teach())

@@ -8,7 +8,7 @@ from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.keys.commands import Invocation, KeyTarget, NotApplicable, invocation_for, slow_motion_advice
 from swarmtui.console.modals.partition import Partition, Split
 from swarmtui.console.model.slow_motion import slow_motion_factor
-from swarmtui.objects.faults.slow_motion import step_pace
+from swarmtui.objects.faults.slow_motion import PACE_MAX, step_pace
 
 REPORT_DELAY_S = 2.0  # how long the host may still report the old speed after a `pace` command
 
@@ -27,6 +27,7 @@ class ChangeKeys:
         self._dispatcher = dispatcher
         self._hint = context.hint
         self._wanted_pace = 1.0
+        self._chosen_pace = 1.0  # at which stopped timers start again
         self._is_sending = False
         self._answered_at = 0.0  # when the last `pace` command ended
 
@@ -84,7 +85,10 @@ class ChangeKeys:
         if not self._is_sending and self._state.now() - self._answered_at > REPORT_DELAY_S:
             self._wanted_pace = slow_motion_factor(self._state.model.host.report)
         before = self._wanted_pace
-        self._wanted_pace = step_pace(self._wanted_pace, steps)
+        if steps < 0 and before == PACE_MAX and self._state.live_snapshot().are_timers_stopped:
+            self._wanted_pace = min(self._chosen_pace, step_pace(before, steps))
+        else:
+            self._wanted_pace = self._chosen_pace = step_pace(before, steps)
         if self._wanted_pace == before:
             if steps < 0:
                 self._app.notify("already at full speed" + self._hint("pace.slower", "; {} slows down"))

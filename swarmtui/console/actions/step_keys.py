@@ -54,8 +54,8 @@ class StepKeys:
         positions = range(position, -1, -1) if direction < 0 else range(max(0, position), len(steps))
         found = next((other for other in positions if is_wanted(steps[other])), None)
         if found is None:
-            side = "later" if direction > 0 else "earlier"
-            self._context.app.notify(f"no {side} {noun}" + self._context.hint("view.hold", "; {} pauses or goes on"))
+            text = f"no later {noun} so far" if direction > 0 else f"no earlier {noun}"
+            self._context.app.notify(text + self._context.hint("view.hold", "; {} pauses or goes on"))
         else:
             self._show(found)
 

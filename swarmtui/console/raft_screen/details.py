@@ -7,6 +7,7 @@ from swarmtui.console.raft_screen.picture import RaftPicture
 from swarmtui.steps.words import fields_of
 
 PADDING = 2
+ROWS_WITH_FIELDS = 3  # with fewer rows, the fields give way to the sentence
 
 
 def details_title(picture: RaftPicture) -> list[Span]:
@@ -19,7 +20,8 @@ def details_title(picture: RaftPicture) -> list[Span]:
 def draw_details(picture: RaftPicture, width: int, height: int) -> list[Line]:
     """Return `height` lines: one with as many whole fields as fit, and the sentence below it."""
     lines: list[Line] = []
-    if picture.message is not None:
+    sentence_needs_all_rows = height < ROWS_WITH_FIELDS and len(picture.sentence) > (height - 1) * (width - PADDING)
+    if picture.message is not None and not sentence_needs_all_rows:
         pen = Pen(width)
         for field in fields_of(picture.message):
             name, sign, value = one_line(field).partition("=")

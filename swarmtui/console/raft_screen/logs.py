@@ -128,11 +128,12 @@ def _match_note(name: str, leader: Manager | None) -> Span:
 
 
 def _shown_indexes(picture: RaftPicture, count: int) -> range:
-    """Return the newest indexes, or earlier ones if the selected message is about those."""
+    """Return the newest indexes, or earlier ones if the user has stepped to a message that is about those."""
     last = max((state.last for name, state in picture.states.items() if name in picture.names), default=0)
     first = max(1, last - count + 1)
     message = picture.message
-    if message is not None and message.kind == MessageKind.APPEND:
+    is_live = picture.folds and picture.current is None
+    if message is not None and message.kind == MessageKind.APPEND and not (is_live or message.is_lost):
         first = max(1, min(first, message.index))
     return range(first, min(last, first + count - 1) + 1)
 
@@ -155,16 +156,29 @@ def _box(manager: Manager, index: int, picture: RaftPicture) -> Box:
     entry, term = _entry_state(manager.state, index)
     old_entry, old_term = _entry_state(manager.before or manager.state, index)
     is_changed = term != old_term or (entry is EntryState.COMMITTED and old_entry is not EntryState.COMMITTED)
-    if entry is EntryState.UNCOMMITTED:
-        committed_terms = (state.term_at(index) for state in picture.states.values() if state.commit >= index)
-        if any(other not in (0, term) for other in committed_terms):
-            entry = EntryState.CONFLICTING
+    if entry is EntryState.UNCOMMITTED and _is_other_committed(index, term, picture):
+        entry = EntryState.CONFLICTING
     return Box(entry, term, is_changed=is_changed)
+
+
+def _is_other_committed(index: int, term: int, picture: RaftPicture) -> bool:
+    return any(state.commit >= index and state.term_at(index) not in (0, term) for state in picture.states.values())
+
+
+def _conflicting_term(picture: RaftPicture) -> int:
+    """Return the term of a log's last entry that will be overwritten, or 0."""
+    for state in picture.states.values():
+        term = state.term_at(state.last)
+        if state.commit < state.last and _is_other_committed(state.last, term, picture):
+            return term
+    return 0
 
 
 def legend(picture: RaftPicture) -> list[Span]:
     term = max((state.term_at(state.last) for state in picture.states.values()), default=0) or 1
     spans = [(f" [{term}] term {term}, committed  ({term}) not yet ", "quiet")]
+    if conflicting := _conflicting_term(picture):
+        spans = [(f" [{term}] committed  ({term}) not yet  !{conflicting}! will be overwritten ", "quiet")]
     if picture.marks_from < picture.position:
         spans.append((f" {CHANGE_MARK} changed ", CHANGED))
     return spans

@@ -60,7 +60,7 @@ def draw_messages(picture: RaftPicture, lanes: Lifelines, width: int, height: in
     selected = next((row for row in flying if picture.selected_flight and row.serial == picture.selected_flight), None)
     if selected is None and picture.current is not None:
         selected = next((row for row in past if picture.current in row.positions), None)
-    room = height - len(flying)
+    room = height - max(len(flying), 1 if picture.expects_flights else 0)
     first = max(0, len(past) - room)
     if selected in past:
         first = min(first, past.index(selected))

@@ -101,7 +101,8 @@ def _with_flights(picture: RaftPicture, view: View) -> RaftPicture:
         for sent_at, message in history.heartbeats.values():
             if 0 <= now - sent_at < message.delay_s:
                 flights.append(Flight(message, _progress(message, now - sent_at)))
-    return attrs.evolve(picture, flights=tuple(flights), overdue=frozenset(overdue))
+    expects_flights = view.snapshot.is_in_slow_motion and picture.current is None
+    return attrs.evolve(picture, flights=tuple(flights), expects_flights=expects_flights, overdue=frozenset(overdue))
 
 
 def _sent_messages(picture: RaftPicture) -> Iterator[tuple[Step, Message]]:

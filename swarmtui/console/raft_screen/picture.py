@@ -52,6 +52,7 @@ class RaftPicture:
     current: int | None = None  # the position whose row is selected
     folds: bool = False  # whether the routine steps are folded, as the lab's are not
     flights: tuple[Flight, ...] = ()
+    expects_flights: bool = False  # if so, a row stays free for them, so that the others do not jump
     hidden_flights: int = 0  # how many more are in flight, and have no rows
     selected_flight: int = 0  # its serial number; if any is selected, each has a row of its own
     overdue: frozenset[tuple[str, int]] = frozenset()  # the keys of messages whose arrival was not reported

@@ -54,6 +54,20 @@ class Row:
     down: frozenset[str] = frozenset()  # the nodes that do not run at that time
     serial: int = 0  # of its one message in flight
 
+    def locate(self, position: int, down: frozenset[str]) -> None:
+        self.positions = [position]
+        self.down = down
+
+    def merge(self, other: Row, *, is_again: bool) -> None:
+        """Take in a row of the same group. `is_again` says that this row has its arrow or node already."""
+        if not is_again:
+            self.arrows += other.arrows
+            self.nodes += other.nodes
+        elif other.arrows[:1] == self.arrows[:1] and other.nodes[:1] == self.nodes[:1]:
+            self.rounds += 1
+        self.positions += other.positions
+        self.is_routine &= other.is_routine
+
 
 def past_rows(picture: RaftPicture) -> list[Row]:
     """Return the rows of the steps up to the picture's position, oldest first."""
@@ -91,7 +105,9 @@ def _flight_row(flight: Flight, picture: RaftPicture) -> Row:
     return row
 
 
-def _message_row(message: Message, picture: RaftPicture, delivery: Delivery, fate: str = "") -> Row:
+def _message_row(
+    message: Message, picture: RaftPicture, delivery: Delivery, fate: str = "", *, is_routine: bool = False
+) -> Row:
     is_reply = message.kind in _REPLIES
     text = message.kind
     entries = [entry for entry in entries_in(message, picture.history.entries) if entry.key or entry.is_raft]
@@ -111,6 +127,7 @@ def _message_row(message: Message, picture: RaftPicture, delivery: Delivery, fat
         entries=entries,
         term=message.term,
         group=(text, detail, message.target if is_reply else message.source, message.term),
+        is_routine=is_routine,
         can_repeat=message.kind in PRE_VOTE_KINDS,
     )
 
@@ -130,8 +147,7 @@ class _StepRows:
         is_again = self._before is not None and self._before.role == Role.PRE_CANDIDATE and not self._is_current
         is_futile = is_again and step.cause == Cause.TIMEOUT and all(message.is_lost for message in step.sent)
         for row in self._rows():
-            row.is_futile = is_futile
-            yield row
+            yield attrs.evolve(row, is_futile=True) if is_futile else row
 
     def _rows(self) -> Iterator[Row]:
         step = self._step
@@ -147,7 +163,7 @@ class _StepRows:
             yield from self._results(self._before, step.state)
         for message in step.sent:
             if message.is_lost:
-                yield self._failed(message, Delivery.LOST, "lost")
+                yield self._failed(message, Delivery.LOST, "dropped")
             elif message.key in self._picture.overdue:
                 yield self._failed(message, Delivery.UNKNOWN, "not arrived")
 
@@ -174,19 +190,16 @@ class _StepRows:
         return self._are_routine(range(first, message.index + 1))
 
     def _arrival(self, message: Message) -> Row:
-        row = _message_row(message, self._picture, Delivery.ARRIVED)
-        row.is_routine = self._is_routine(message)
+        is_routine = self._is_routine(message)
         before = self._before
         after = self._step.state
-        if row.is_routine and before is not None and after is not None and message.kind == MessageKind.APPEND:
+        if is_routine and before is not None and after is not None and message.kind == MessageKind.APPEND:
             tells_commit = not self._are_routine(range(before.commit + 1, after.commit + 1))
-            row.is_routine = not tells_commit and not before.entries_missing_from(after)
-        return row
+            is_routine = not tells_commit and not before.entries_missing_from(after)
+        return _message_row(message, self._picture, Delivery.ARRIVED, is_routine=is_routine)
 
     def _failed(self, message: Message, delivery: Delivery, fate: str) -> Row:
-        row = _message_row(message, self._picture, delivery, fate)
-        row.is_routine = self._is_routine(message)
-        return row
+        return _message_row(message, self._picture, delivery, fate, is_routine=self._is_routine(message))
 
     def _own_action(self) -> Row | None:
         step = self._step
@@ -221,7 +234,7 @@ class _StepRows:
             case Cause.HEARTBEAT if self._is_current or not self._picture.folds:
                 return self._event(RowKind.ACTION, "heartbeat timer")
             case Cause.CONNECTED if self._is_current:
-                return self._event(RowKind.ACTION, "is connected again")
+                return self._event(RowKind.ACTION, "gets a new connection")
         return None
 
     def _timeout(self, state: NodeState) -> Row | None:
@@ -237,14 +250,11 @@ class _StepRows:
         if self._step.rule:
             return self._event(RowKind.SETBACK, "refuses a request", can_repeat=True)
         new = range((self._before.last if self._before else state.last - 1) + 1, state.last + 1)
-        row = self._event(RowKind.ACTION, f"appends {name_indexes(new)}" if new else "gets a request")
-        row.entries = [entry for index in new[:3] if (entry := entry_at(index, state, self._history.entries))]
-        if any(entry.key for entry in row.entries):
-            row.text = f"a client writes {name_indexes(new)}"
-        if row.entries:
-            row.text += ":"
-        row.is_routine = self._are_routine(new)
-        return row
+        entries = [entry for index in new[:3] if (entry := entry_at(index, state, self._history.entries))]
+        verb = "a client writes" if any(entry.key for entry in entries) else "appends"
+        text = f"{verb} {name_indexes(new)}" if new else "gets a request"
+        row = self._event(RowKind.ACTION, f"{text}:" if entries else text, is_routine=self._are_routine(new))
+        return attrs.evolve(row, entries=entries)
 
     def _apply(self, state: NodeState) -> Row | None:
         entry = entry_at(state.applied, state, self._history.entries)
@@ -272,8 +282,7 @@ class _StepRows:
             copies = f"{len(after.copies_of(after.commit, self._step.node))} of {len(after.members.voters)} copies"
             text = f"commits {name_indexes(committed)}, with {copies}"
             row = self._event(RowKind.LEADER, text, is_routine=self._are_routine(committed))
-            row.commit = after.commit
-            yield row
+            yield attrs.evolve(row, commit=after.commit)
 
 
 class _Table:
@@ -289,16 +298,18 @@ class _Table:
         self._first_repeating_row = 0  # all rows from here on can repeat
 
     def note_power(self, step: Step) -> None:
-        if step.power:
-            self._down = self._down - {step.node} if step.power == Power.RUNNING else self._down | {step.node}
+        """A node that receives a message runs, even if the host reports a moment later that it has resumed it."""
+        if step.power == Power.RUNNING or (step.received is not None and step.node in self._down):
+            self._down -= {step.node}
+        elif step.power:
+            self._down |= {step.node}
 
     def add_step(self, step: Step, position: int, rows: Iterator[Row]) -> None:
         earliest = max(self._row_of_fault, self._row_of_node.get(step.node, 0))
         if step.received is not None:
             earliest = max(earliest, self._row_of_sending.pop(step.received.key, 0))
         for row in rows:
-            row.positions = [position]
-            row.down = self._down
+            row.locate(position, self._down)
             earliest = max(earliest, self._place(row, earliest))
             if row.kind in (RowKind.FAULT, RowKind.HEAL):
                 self._row_of_fault = earliest
@@ -316,13 +327,7 @@ class _Table:
                 self._row_of_fault if row.is_futile else self._first_repeating_row
             )
             if is_repeating or (number >= earliest and not is_again):
-                if is_again and (row.arrows[:1] == same.arrows[:1] and row.nodes[:1] == same.nodes[:1]):
-                    same.rounds += 1
-                if not is_again:
-                    same.arrows += row.arrows
-                    same.nodes += row.nodes
-                same.positions += row.positions
-                same.is_routine &= row.is_routine
+                same.merge(row, is_again=is_again)
                 return number
         self._row_of_group[row.group] = len(self.rows)
         self.rows.append(row)

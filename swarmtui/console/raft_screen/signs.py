@@ -3,9 +3,10 @@
 SIGNS = (
     ("[2]", "An entry of term 2 that its node knows to be committed"),
     ("(2)", "An entry of term 2 that its node does not know to be committed"),
-    ("!2!", "An entry that will be overwritten, because another one is committed at its index"),
+    ("!2!", "It will be overwritten: another entry is committed at its index"),
     ("*", "What follows it has just changed"),
     ("match", "How much of its log the leader knows this node to have"),
     ("3/t2", "The entry at index 3, from term 2"),
-    ("╌╌▷", "A message in flight; ──▶ has arrived, and ┄┄✗ was lost"),
+    ("╌╌▷", "A message in flight; ──▶ has arrived, and ┄┄✗ was dropped"),
+    ("▸", "The selected node, and the row of the step that is shown"),
 )

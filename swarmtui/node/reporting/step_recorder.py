@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 import attrs
 
+from swarmtui.node.reporting.refusals import in_real_time
 from swarmtui.raft import inputs
 from swarmtui.raft import messages as raft
 from swarmtui.raft.core import RaftCore
@@ -161,6 +162,8 @@ class StepRecorder:
 
     def _copy(self, message: raft.AnyMessage, delay_s: float | None = 0.0) -> Message:
         copy = message_of(message, self._core.name(message.source), self._core.name(message.target))
+        if type(message) is raft.VoteReply and message.why is not None:
+            copy.why = str(in_real_time(message.why))
         copy.is_lost = delay_s is None
         copy.delay_s = delay_s or 0.0
         return copy
@@ -202,7 +205,7 @@ class StepRecorder:
             step.received = self._copy(message)
         if why is not None:
             step.rule = why.rule
-            step.why = str(why)
+            step.why = str(in_real_time(why))
         self._record(step)
 
     def _record(self, step: Step) -> None:

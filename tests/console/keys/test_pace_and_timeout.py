@@ -9,6 +9,7 @@ from swarmtui.console.model.capabilities import DOCKER_SWARM
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.wire.host_calls import FaultReport
 from tests.console.support.driver import press, settle
+from tests.console.support.scenes import run_for
 from tests.console.support.screen_helpers import click
 
 pytestmark = pytest.mark.slow
@@ -49,7 +50,7 @@ def test_heal_key_ends_the_other_faults_and_keeps_the_pace(ui, stops_timers, sai
     ("stops_timers", "said", "remedy", "next_pace"),
     [
         (False, "slow motion stays on: press + until it ends", "+ faster", "5"),
-        (True, "the timers are stopped: + starts them", "+ start timers", "50"),
+        (True, "the timers are stopped: + starts them", "+ start timers", "1"),
     ],
 )
 def test_with_only_slow_motion_the_console_names_the_key_that_ends_it(ui, stops_timers, said, remedy, next_pace):
@@ -107,3 +108,16 @@ def test_timeout_key_needs_a_node_of_a_local_cluster(observed):
     outcome = invocation_for("timeout", KeyTarget("service", "web"), observed.snapshot())
     assert outcome == NotApplicable("only a manager has an election timer: select a follower")
     assert KEY_BY_ID["node.timeout"].action in unavailable_actions(DOCKER_SWARM)
+
+
+def test_stopped_timers_start_again_at_the_pace_that_the_keys_had_chosen(ui):
+    async def scene(app, cluster, pilot):
+        await pilot.press("minus")
+        await settle(app, pilot)
+        slow_down(cluster, stops_timers=True)
+        await run_for(app, cluster, 3)
+        await pilot.press("plus")
+        await settle(app, pilot)
+        assert cluster.ran == [("pace", "2"), ("pace", "2")]
+
+    ui(scene)

@@ -119,3 +119,10 @@ def test_a_recording_without_steps_explains_the_election():
             assert isinstance(app.screen, WhyPage)
 
     asyncio.run(perform())
+
+
+def test_the_help_begins_with_this_screen(ui):
+    async def scene(app, cluster, pilot):
+        assert "will be overwritten" in await press(app, pilot, "f", "question_mark")
+
+    ui(scene)

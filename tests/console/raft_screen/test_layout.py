@@ -58,7 +58,7 @@ def test_a_fault_is_a_row_and_managers_keep_their_places():
     assert re.findall(r"(n\d) (?:LEADER|follower)", "".join(lines)) == ["n1", "n2", "n3", "n4", "n5"]
     (wall,) = (line for line in lines if "╳" in line)
     assert "partition n2 | n1 n3 n4 n5" in wall
-    assert re.search(r"├┄+✗│.*AppendEntries 4 x=2 lost", lines[lines.index(wall) + 2])
+    assert re.search(r"├┄+✗│.*AppendEntries 4 x=2 dropped", lines[lines.index(wall) + 2])
 
 
 @pytest.mark.parametrize(
@@ -106,3 +106,23 @@ def test_a_slow_message_travels(progress, arrow):
     flight = Flight(Message(MessageKind.APPEND, "n1", "n5", 2), progress)
     (row,) = (line for line in drawn(picture_after(ELECTION, flights=(flight,))) if "in flight" in line)
     assert arrow in row
+
+
+def test_the_live_logs_show_the_newest_entry_while_a_follower_lags():
+    writes = "; ".join(f"write n1 v{number}; settle" for number in range(12))
+    heartbeat = Message(MessageKind.APPEND, "n1", "n5", 2, index=3)
+    picture = picture_after(f"{ELECTION}; crash n5; {writes}", message=heartbeat)
+    assert " 15 " in drawn(picture)[1]
+    assert " 3 " in drawn(attrs.evolve(picture, current=picture.position))[1]
+
+
+def test_the_legend_explains_an_entry_that_will_be_overwritten_while_there_is_one():
+    before_the_repair = OVERWRITE.partition("; heal")[0]
+    assert "!2! will be overwritten" in drawn(picture_after(before_the_repair))[0]
+    assert "overwritten" not in drawn(picture_after(OVERWRITE))[0]
+
+
+def test_no_row_moves_when_a_heartbeat_takes_off():
+    idle = picture_after(ELECTION, expects_flights=True)
+    flying = attrs.evolve(idle, flights=(Flight(Message(MessageKind.APPEND, "n1", "n2", 2), 0.5),))
+    assert sum(one != other for one, other in zip(drawn(idle), drawn(flying), strict=True)) == 1

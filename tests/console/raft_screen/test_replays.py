@@ -35,7 +35,7 @@ async def test_a_write_without_a_majority_is_lost_and_then_overwritten(world: Wo
         await console.run("kv put colour red")
         await world.must("partition n1")
         await console.run("offer n1 colour green", 4)
-        assert re.search(r"✗.*AppendEntries \d+ green lost", console.replayed("I"))
+        assert re.search(r"✗.*AppendEntries \d+ green dropped", console.replayed("I"))
         await world.must("kv put colour blue")
         await console.run("heal", 3)
         screen = console.replayed("I")
@@ -77,7 +77,7 @@ async def test_a_lost_majority_shows_the_requests_that_get_nowhere_and_then_the_
         screen = console.replayed("I")
         assert "majority lost: 1 of 3 up, needs 2" in screen
         assert "1 yes, needs 2" in screen
-        assert re.search(r"PreVote ×2: for term 3, lost, \d+ times", screen)
+        assert re.search(r"PreVote ×2: for term 3, dropped, \d+ times", screen)
         assert "is still running" in console.press("I").story.steps[-1].why.replace(" are ", " is ")
         await console.run("heal", 10)
         assert "becomes leader" in console.replayed("I")

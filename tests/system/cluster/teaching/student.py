@@ -11,15 +11,16 @@ LESSON_HEADING = r"╭─ (?=[^\n]*, \d of \d · )"  # the frame whose first lin
 WAITING = "PgUp|your turn"  # an exercise's own keys can leave no room for PgUp
 OFF_COURSE = "gone off course"
 CARD_TITLE = re.compile(r"[╭┏╔][─━═╌]? ?▸? ?(n\d)")
+CHIP_IN_ROW = re.compile(r"^│.. (n\d) .*▐ *(\S+?) *▌", re.MULTILINE)  # on the Raft screen
 CHIP = re.compile(r"▐ *(\S+?) *▌")
 
 
 def values_on_cards(screen: str) -> str:
-    """Return the key and each card's chip as one line, such as `colour  n1: blue  n2: green  `."""
+    """Return the key and each node's chip as one line, such as `colour  n1: blue  n2: green  `."""
     lines = screen.splitlines()
     titles = next((found for line in lines if (found := list(CARD_TITLE.finditer(line)))), [])
     chip_line = next((line for line in lines if CHIP.search(line)), "")
-    values = {}
+    values = dict(CHIP_IN_ROW.findall(screen))
     for chip in CHIP.finditer(chip_line):
         if names := [title[1] for title in titles if title.start() < chip.start()]:
             values[names[-1]] = chip[1]

@@ -15,14 +15,13 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 ANSWER = r"The answer is (\d+)"
 LAST_MAJORITY = r"AT RISK.*2 of 3"
-REPAIR = ["◀─+.*●", "AppendEntries with another entry", "n1 discards its own: put colour = red"]
-# A card or a row of the log; the messages may show an earlier pre-vote.
-IN_PRE_VOTE = r"△ pre-vote|△ n\d(?! starts)"
+REPAIR = ["▸ │◀─+.*AppendEntries", r"discards entry \d+ \(red\)"]
+IN_PRE_VOTE = r"△ pre-vote|△ n\d"
 NO_ALARMS = rf"(?s)\A(?!.*(NO QUORUM|no quorum|NO LEADER|LEADER\?|AT RISK|writes stopped|{IN_PRE_VOTE}))"
 
 
 def logs_end_with(box: str, managers: int) -> str:
-    return rf"(?s)(n\d  [^\n]*{box} [ a-z]*│.*){{{{{managers}}}}}"
+    return rf"(?s)(n\d [^\n]*{box} [^][()!·\n]*│.*){{{{{managers}}}}}"
 
 
 # For each lesson: a pattern in its text, and the patterns that the console must then show. {0} is the first group.
@@ -55,21 +54,18 @@ CLAIMS = {
     },
     "first-election": {
         "restarted as followers": ["(follower.*){{3}}", "( ▮.*){{3}}", "TIMERS STOPPED", NO_ALARMS],
-        "This trial is the pre-vote": ["△ pre-vote", "(PAUSED.*){{2}}"],
+        "This trial is the pre-vote": ["△ n1 pre-vote", "(?s)(PAUSED.*){{2}}", "PreVote ×2"],
         "n1 is a candidate": [
-            "▲ candidate",
-            "1 vote, needs 2",
-            r"║ timer [▮▯]+ \d\.\d\ds",
-            r"RequestVote \(no answer\).*\n +●╌+▷╌+▷",
+            "▲ n1 candidate .*▮.*1 vote, needs 2",
+            "├╌+▷.*RequestVote",
             NO_ALARMS,
         ],
-        ANSWER: ["▲ candidate", "═ term {0} "],
+        ANSWER: ["▲ n1 candidate +{0} "],
         r"leader of term (\d+)": [
             "n1 leads term {0}",
-            "won 2 of 3 votes",
-            "voted for n1",
-            "●─+ RequestVote ─+▶│",
-            "●╌+▷│ RequestVote",
+            "with 2 of 3 votes",
+            "n3 follower +{0} +n1 ",
+            "RequestVote reply: granted",
             NO_ALARMS,
         ],
         "resets them with heartbeats": ["( ▮.*){{2}}"],
@@ -78,7 +74,7 @@ CLAIMS = {
     "kill-leader": {
         "a row for each manager": ["◆ n1 .*leader", logs_end_with("]", 5)],
         r"Entry (\d+) is committed": ["entry {0}", "put colour = blue", "AppendEntries", logs_end_with("]", 5)],
-        r"(n\d) sent RequestVote": ["{0} leads", "RequestVote", "{0} becomes leader", "KILLED"],
+        r"(n\d) sent RequestVote": ["{0} leads", "RequestVote", "with 3 of 5 votes", "KILLED"],
         ANSWER: ["leads term {0}", r"] \[{0}]"],
         r"n1 adopted term (\d+)": [logs_end_with(r"\[{0}]", 5)],
     },
@@ -104,18 +100,14 @@ CLAIMS = {
         ANSWER: ["━ term {0} ━"],
         "The ! marks": [r"n1 .*!\d+!", "red at n1: pending", "green at n.: acknowledged"],
         "Red was overwritten": [logs_end_with("]", 5), "(n[1-5]: green +){{5}}"],
-        "This is the repair": ["n1 adopts term", *REPAIR],
+        "This is the repair": REPAIR,
     },
     "split-vote": {
         "waiting for their timers": ["NO LEADER", "(follower.*){{2}}", "( ▮.*){{2}}", "TIMERS STOPPED"],
-        "each refusing the other": ["refused.*voted for n2", "refused.*voted for n3"],
-        ANSWER: ["(▲ candidate.*){{2}}", "(═ term {0} .*){{2}}"],
-        r"Term (\d+) is split too": [
-            "(1 vote, needs 2.*){{2}}",
-            "(═ term {0} .*){{2}}",
-            r"( [▮▯]+ [1-9]\.\d\ds.*){{2}}",
-        ],
-        r"(n\d) timed out first and won term (\d+)": ["{0} leads term {1}", "{0} becomes leader"],
+        "each refusing the other": ["(?s)(RequestVote reply: refused.*){{2}}", "split vote"],
+        ANSWER: ["(?s)(▲ n. candidate +{0} .*){{2}}"],
+        r"Term (\d+) is split too": ["(?s)(▲ n. candidate +{0} [^\n]*▮[^\n]*1 vote, needs 2.*){{2}}"],
+        r"(n\d) timed out first and won term (\d+)": ["{0} leads term {1}", "with 2 of 3 votes"],
         r"Terms (\d+) and (\d+) had no leader": ["Replicated log", r"(?s)\A(?!.*\[({0}|{1})])"],
     },
     "drain": {
@@ -141,29 +133,28 @@ CLAIMS = {
         "behind for a moment": ["count = 10", logs_end_with("]", 3)],
         r"ends at (\d+). The others are at (\d+)": ["✗ n3 .*] +· .*killed", "index .* {0} ", "newest: {1} ", NO_ALARMS],
         r"marked ▤, so its log now begins at (\d+)": [r"n1 .*▤.*\[2]", "index .* {0} ", "▤ in a snapshot"],
-        ANSWER: ["InstallSnapshot up to index {0}"],
+        ANSWER: ["InstallSnapshot: up to {0}"],
     },
     "one-write": {
         "Each card shows": ["(n[1-5]: blue +){{5}}", "put colour=blue: acknowledged"],
         r"added entry (\d+)": [
             "entry {0}",
-            "put colour = green",
-            "no answer yet",
+            "AppendEntries {0} +green +not arrived",
             r"n1 .*] \(",
             r"n2: blue\?",
             "at n1: pending",
             NO_ALARMS,
         ],
         "Replicate:": [
-            "◂.* stored",
+            "AppendEntries reply: success",
             r"n2 .*] \(",
             "n1: blue +n2: blue ",
             "green at n1: pending",
             "n1 leads",
             NO_ALARMS,
         ],
-        ANSWER: [r"index .* {0} +\d+ +│", NO_ALARMS],
-        "Commit:": ["n1 .*] +leader", "n1: green", "green at n1: acknowledged", NO_ALARMS],
+        ANSWER: [r"term voted .* {0} +\d+ +colour", NO_ALARMS],
+        "Commit:": ["with 3 of 5 copies", "n1: green", "green at n1: acknowledged", NO_ALARMS],
         "even a heartbeat": ["(n[1-5]: green +){{5}}"],
     },
     "reads": {
