@@ -9,7 +9,9 @@ from swarmtui.lab.student.runs import Outcome, Run, replay
 from swarmtui.lab.student.search import Search
 from swarmtui.lab.student.stages import Stage
 
-CALLS_MAX = 120_000  # of the student's handlers; a limit in seconds would make the result depend on the machine
+# These count calls of the student's handlers. A limit in seconds would make the result depend on the machine.
+FIRST_RUN_CALLS_MAX = 400_000
+OTHER_RUNS_CALLS_MAX = 100_000
 PATIENCE = 0.125  # a wait for progress is the slowest part of a run, so only the result gets the whole of it
 SHORT_ENOUGH_MOVES = 10
 SMALLEST_SIZE = 3
@@ -21,12 +23,13 @@ def shortest(program: Program, stage: Stage, found: Outcome, seed: str, has_time
 
     `has_time` is called before every run.
     """
-    last_call = program.supervisor.calls + CALLS_MAX
+    last_call = program.supervisor.calls + FIRST_RUN_CALLS_MAX
 
     def may_continue() -> bool:
         return has_time() and program.supervisor.calls < last_call
 
     best = _shrink(program, found, may_continue)
+    last_call = program.supervisor.calls + OTHER_RUNS_CALLS_MAX
     search = Search(program, stage, seed, MOSTLY_SMALL_SIZES)
     while len(best.run.moves) > SHORT_ENOUGH_MOVES and may_continue():
         other = search.play_next_run()
