@@ -263,9 +263,8 @@ def test_every_kind_of_step_is_true():
     ("first_seed", "situation"),
     [
         (7, story_situations.a_task_fails_before_it_is_recorded_as_running),
-        (17, story_situations.another_slot_has_just_stopped_on_the_chosen_node),
-        (28, story_situations.a_task_that_a_scale_has_added_pauses_the_update),
-        (30, story_situations.a_restarted_task_causes_the_rollback),
+        (10, story_situations.another_slot_has_just_stopped_on_the_chosen_node),
+        (9, story_situations.a_restarted_task_causes_the_rollback),
         (35, story_situations.an_update_stops_both_tasks_of_a_slot),
     ],
 )
@@ -273,6 +272,14 @@ def test_the_stories_of_overlapping_changes_are_true(first_seed, situation):
     # Any change in the order of trio's tasks changes what a seed produces, so the next seeds are tried too.
     seeds = range(first_seed, first_seed + SEEDS_TRIED)
     assert any(check_seed(seed, failing_commands, situation=situation) for seed in seeds)
+
+
+@pytest.mark.slow
+def test_the_story_of_an_update_that_a_new_slot_pauses_is_true():
+    update = in_turn(
+        "service update --detach --replicas 8 --args false --update-failure-action pause web", *["heal"] * 6
+    )
+    assert check_seed(0, update, [2], story_situations.a_task_that_a_scale_has_added_pauses_the_update)
 
 
 @pytest.mark.soak
