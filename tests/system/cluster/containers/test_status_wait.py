@@ -72,8 +72,8 @@ def test_up_wait_applies_an_edit_in_place_but_not_what_the_container_writes(proj
     for name in ("page", "conf.json", "generated.conf", *written):
         (directory / name).write_text("first\n")
     mounts = ["./page:/page:ro", *(f"./{name}:/{name}" for name in ("conf.json", "generated.conf", *written))]
-    program = "cat /page /conf.json > /tmp/read; echo more >> /generated.conf; exec sleep 1000"
-    compose(project, {"web": box(program, volumes=mounts)})
+    program = "echo more >> /generated.conf; cat /page /conf.json > /tmp/read; exec sleep 1000"
+    compose(project, {"web": box(program, volumes=mounts, healthcheck={"test": "grep -q . /tmp/read"})})
     project.run("up", "--wait")
 
     project.run("exec", "-T", "web", "sh", "-c", f"cd /; echo more | tee -a {' '.join(written)}")
