@@ -176,7 +176,7 @@ def test_an_exercise_shows_its_goals_and_hints_asks_nothing_and_names_a_broken_r
     assert lesson.name not in finished_lessons()
 
 
-def test_page_down_belongs_to_a_replay_only_while_it_is_open():
+def test_page_down_closes_a_replay_before_it_turns_the_page():
     cluster, lesson, player = ScriptedCluster(), find_lesson("kill-leader", Path()), Player(AsyncMock())
     app = LessonApp(
         cluster.manifest, cluster, lesson, player, AsyncMock(), now=lambda: cluster.now, paint_interval_s=None
@@ -194,10 +194,10 @@ def test_page_down_belongs_to_a_replay_only_while_it_is_open():
                 await press(app, pilot, "pagedown")
             page = app.course.page
             assert "commits entry 3" in await press(app, pilot)
-            await press(app, pilot, "I", "home", "pagedown")
-            assert app.state.held_view is not None
+            assert "PAUSED" in await press(app, pilot, "I", "home", "right")
+            assert "PAUSED" not in await press(app, pilot, "pagedown")
             assert app.course.page is page
-            await press(app, pilot, "escape", "pagedown")
+            await press(app, pilot, "pagedown")
             assert app.course.page is not page
 
     asyncio.run(teach())
