@@ -32,14 +32,16 @@ class WatchedProject(Project):
 
     terminal: Terminal
 
-    def processes(self) -> dict[str, psutil.Process]:
+    def leader(self) -> psutil.Process:
         status = json.loads(self.run("status", "--format", "json"))
-        leader = next(node for node in status["nodes"] if node["name"] == status["leader"])
+        return psutil.Process(next(node["pid"] for node in status["nodes"] if node["name"] == status["leader"]))
+
+    def processes(self) -> dict[str, psutil.Process]:
         host = json.loads((self.cluster_directory / "host.json").read_text())
         return {
             "console": psutil.Process(self.terminal.process.pid),
             "host": psutil.Process(host["pid"]),
-            "leader": psutil.Process(leader["pid"]),
+            "leader": self.leader(),
         }
 
 

@@ -5,13 +5,16 @@ each node's rows stay in the order of its steps. The rounds of a pre-vote that g
 """
 
 import enum
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from functools import lru_cache
 from itertools import groupby
+from typing import NamedTuple
 
 import attrs
 
 from swarmtui.console.model.exchange import Arrow, Delivery
 from swarmtui.console.raft_screen.picture import Flight, RaftPicture
+from swarmtui.steps.history import StepHistory
 from swarmtui.steps.step import PRE_VOTE_KINDS, Cause, Message, MessageKind, NodeState, Power, Role, Step, StepEntry
 from swarmtui.steps.words import count_votes, entries_in, entry_at, name_entries, name_indexes, outcome_of
 
@@ -69,17 +72,49 @@ class Row:
         self.is_routine &= other.is_routine
 
 
+class _Past(NamedTuple):
+    """The parts of a picture that its past rows depend on. Timers and flights change far more often than these."""
+
+    history: StepHistory
+    version: int  # of the history
+    position: int
+    rows_from: int
+    includes: Callable[[Step], bool] | None
+    current: int | None
+    folds: bool
+    key: str
+    overdue: frozenset[tuple[str, int]]
+    names: tuple[str, ...]
+
+
 def past_rows(picture: RaftPicture) -> list[Row]:
     """Return the rows of the steps up to the picture's position, oldest first."""
-    history = picture.history
-    first = max(0, picture.rows_from, picture.position - STEPS_READ_MAX)
-    table = _Table({name for name in picture.names if history.power_at(name, first - 1) != Power.RUNNING})
-    for position in range(first, picture.position + 1):
+    past = _Past(
+        picture.history,
+        picture.history.version,
+        picture.position,
+        picture.rows_from,
+        picture.includes,
+        picture.current,
+        picture.folds,
+        picture.key,
+        picture.overdue,
+        tuple(picture.names),
+    )
+    return _rows_of(past)
+
+
+@lru_cache(maxsize=1)
+def _rows_of(past: _Past) -> list[Row]:
+    history = past.history
+    first = max(0, past.rows_from, past.position - STEPS_READ_MAX)
+    table = _Table({name for name in past.names if history.power_at(name, first - 1) != Power.RUNNING})
+    for position in range(first, past.position + 1):
         step = history.steps[position]
         table.note_power(step)
-        if picture.includes is None or picture.includes(step):
-            table.add_step(step, position, _StepRows(picture, step, is_current=position == picture.current).rows())
-    return _with_routine_folded(table.rows, picture.current) if picture.folds else table.rows
+        if past.includes is None or past.includes(step):
+            table.add_step(step, position, _StepRows(past, step, is_current=position == past.current).rows())
+    return _with_routine_folded(table.rows, past.current) if past.folds else table.rows
 
 
 def flight_rows(picture: RaftPicture) -> list[Row]:
@@ -99,18 +134,18 @@ def flight_rows(picture: RaftPicture) -> list[Row]:
 
 def _flight_row(flight: Flight, picture: RaftPicture) -> Row:
     message = flight.message
-    row = _message_row(message, picture, Delivery.UNKNOWN, "" if picture.selected_flight else "in flight")
+    row = _message_row(message, picture.history, Delivery.UNKNOWN, "" if picture.selected_flight else "in flight")
     row.arrows = [Arrow(message.source, message.target, Delivery.UNKNOWN, flight.progress)]
     row.serial = message.serial
     return row
 
 
 def _message_row(
-    message: Message, picture: RaftPicture, delivery: Delivery, fate: str = "", *, is_routine: bool = False
+    message: Message, history: StepHistory, delivery: Delivery, fate: str = "", *, is_routine: bool = False
 ) -> Row:
     is_reply = message.kind in _REPLIES
     text = message.kind
-    entries = [entry for entry in entries_in(message, picture.history.entries) if entry.key or entry.is_raft]
+    entries = [entry for entry in entries_in(message, history.entries) if entry.key or entry.is_raft]
     if message.entry_count:
         indexes = message.indexes
         text += f" {indexes[0]}" if len(indexes) == 1 else f" {indexes[0]}–{indexes[-1]}"
@@ -135,12 +170,12 @@ def _message_row(
 class _StepRows:
     """Makes the rows of one step. Disk writes and applied entries are many, so most get a row only while current."""
 
-    def __init__(self, picture: RaftPicture, step: Step, *, is_current: bool) -> None:
-        self._picture = picture
-        self._history = picture.history
+    def __init__(self, past: _Past, step: Step, *, is_current: bool) -> None:
+        self._past = past
+        self._history = past.history
         self._step = step
         self._is_current = is_current
-        self._before = picture.history.state_before(step) if step.state else None
+        self._before = past.history.state_before(step) if step.state else None
 
     def rows(self) -> Iterator[Row]:
         step = self._step
@@ -151,7 +186,7 @@ class _StepRows:
 
     def _rows(self) -> Iterator[Row]:
         step = self._step
-        if step.node and step.node not in self._picture.names and step.state is None:
+        if step.node and step.node not in self._past.names and step.state is None:
             return  # a fault of a worker
         if self._history.follows_gap(step):
             yield Row(RowKind.GAP, "steps not reported", nodes=[step.node], group=RowKind.GAP, can_repeat=True)
@@ -164,7 +199,7 @@ class _StepRows:
         for message in step.sent:
             if message.is_lost:
                 yield self._failed(message, Delivery.LOST, "dropped")
-            elif message.key in self._picture.overdue:
+            elif message.key in self._past.overdue:
                 yield self._failed(message, Delivery.UNKNOWN, "not arrived")
 
     def _event(self, kind: RowKind, text: str, *, is_routine: bool = False, can_repeat: bool = False) -> Row:
@@ -174,8 +209,8 @@ class _StepRows:
     def _are_routine(self, indexes: range) -> bool:
         """Whether none of these entries is Raft's own, or writes the key that the user follows."""
         state = self._step.state
-        key = self._picture.key
-        if state is None or self._picture.includes is not None:
+        key = self._past.key
+        if state is None or self._past.includes is not None:
             return False
         entries = (entry_at(index, state, self._history.entries) for index in {*indexes[:8], *indexes[-8:]})
         return not any(entry and (entry.is_raft or (entry.key and key in ("", entry.key))) for entry in entries)
@@ -196,10 +231,10 @@ class _StepRows:
         if is_routine and before is not None and after is not None and message.kind == MessageKind.APPEND:
             tells_commit = not self._are_routine(range(before.commit + 1, after.commit + 1))
             is_routine = not tells_commit and not before.entries_missing_from(after)
-        return _message_row(message, self._picture, Delivery.ARRIVED, is_routine=is_routine)
+        return _message_row(message, self._history, Delivery.ARRIVED, is_routine=is_routine)
 
     def _failed(self, message: Message, delivery: Delivery, fate: str) -> Row:
-        return _message_row(message, self._picture, delivery, fate, is_routine=self._is_routine(message))
+        return _message_row(message, self._history, delivery, fate, is_routine=self._is_routine(message))
 
     def _own_action(self) -> Row | None:
         step = self._step
@@ -217,7 +252,7 @@ class _StepRows:
             case Cause.WRITE | Cause.MEMBERS:
                 return self._request(state)
             case Cause.READ:
-                return self._event(RowKind.ACTION, f"a client reads {self._picture.key}")
+                return self._event(RowKind.ACTION, f"a client reads {self._past.key}")
             case Cause.TRANSFER:
                 return self._event(RowKind.ACTION, "is asked to hand over")
             case Cause.SNAPSHOT_TAKEN:
@@ -226,12 +261,12 @@ class _StepRows:
                 return self._event(RowKind.ACTION, f"installs the snapshot up to {state.snapshot}")
             case Cause.APPLY:
                 return self._apply(state)
-            case Cause.DISK if self._is_current or not self._picture.folds:
+            case Cause.DISK if self._is_current or not self._past.folds:
                 has_stored = self._before is None or self._before.durable < state.durable
                 return self._event(
                     RowKind.ACTION, f"entry {state.durable} is on disk" if has_stored else "vote is on disk"
                 )
-            case Cause.HEARTBEAT if self._is_current or not self._picture.folds:
+            case Cause.HEARTBEAT if self._is_current or not self._past.folds:
                 return self._event(RowKind.ACTION, "heartbeat timer")
             case Cause.CONNECTED if self._is_current:
                 return self._event(RowKind.ACTION, "gets a new connection")
