@@ -99,7 +99,8 @@ def _draw_row(
     pen.write(one_line(row.text + count), "title-focus" if is_selected else text_ink)
     for entry in row.entries:
         colour = picture.value_colours.get(entry.value) if entry.key == picture.key else None
-        text = one_line(brief_text(entry))
+        is_of_other_key = bool(entry.key and picture.key) and entry.key != picture.key
+        text = one_line(f"{entry.key}={brief_text(entry)}" if is_of_other_key else brief_text(entry))
         pen.skip().write(*((f" {text} ", f"value-{colour}-fill") if colour else (text, text_ink)))
     if row.detail:
         pen.write(" " if row.entries else ": ", text_ink)

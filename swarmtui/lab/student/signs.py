@@ -56,9 +56,10 @@ class Signs:
     def look_at_new_leader(self, id: str) -> None:
         self._look_at_vote(id, id)
         term = self._nodes[id].current_term
-        count = sum(id in self._votes.get((voter, term), ()) for voter in self._disks)
-        if count < self._majority:
-            sentence = f"{id} leads, but only {count} of {len(self._disks)} nodes voted for it in term {term}."
+        voters = [voter for voter in self._disks if id in self._votes.get((voter, term), ())]
+        if len(voters) < self._majority:
+            count = f"only {len(voters)} of {len(self._disks)} nodes"
+            sentence = f"{id} leads, but {count} voted for it in term {term}: {' '.join(voters) or 'none'}."
             self._add(SignKind.TOO_FEW_VOTES, id, sentence)
 
     def look_at_match_index(self, id: str) -> None:

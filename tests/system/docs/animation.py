@@ -44,7 +44,7 @@ async def write_and_kill_leader(console: Console) -> None:
     await asyncio.sleep(0.3)
     if console.app.screen is not console.app.main_screen:  # the leader runs a service's only task
         console.app.simulate_key("y")
-    await until_shown(console, r"commits entry \d+ \(no-op")
+    await until_shown(console, r"(?s)leads term \d+, with.*commits entr")
     await asyncio.sleep(2.5)
 
 

@@ -103,7 +103,6 @@ class _Inputs:
     """What all steps of a deploy read."""
 
     context: Context
-    arguments: Arguments
     project: Translated
     services: Mapping[str, Any]  # the unredacted JSON of all the swarm's services, by name
     registries: Registries
@@ -118,15 +117,15 @@ async def prepare_deploy(
 ) -> CheckedDeploy:
     """Plan and check the deploy. Print errors and new warnings, and raise CommandFailed if there are errors."""
     services = {service["Spec"]["Name"]: service for service in await context.swarm.get_unredacted("/services")}
-    inputs = _Inputs(context, arguments, project, services, Registries(context.swarm, context.place.environment))
-    plan, values = await _make_plan(inputs, reader)
-    with _printing_warnings_then_errors(inputs, plan, shown_warnings):
+    inputs = _Inputs(context, project, services, Registries(context.swarm, context.place.environment))
+    plan, values = await _make_plan(inputs, arguments, reader)
+    with _printing_warnings_then_errors(inputs, arguments, plan, shown_warnings):
         if plan.errors:
             raise _Refused
-        comparison, pins = await _settle_specs(inputs, plan, values)
+        comparison, pins = await _settle_specs(inputs, arguments, plan, values)
         _check_specs(inputs, plan, comparison.preview)
         unsent = _choose_unsent(project, plan, comparison).union(pins.only_pinned)
-        paused = await _check_sent(inputs, plan, comparison, unsent)
+        paused = await _check_sent(inputs, arguments, plan, comparison, unsent)
         comparison = attrs.evolve(comparison, diffs=without_replacements(comparison.diffs, unsent))
         plan.warnings += stopped_migration_warnings(plan, project.file, comparison.diffs, comparison.deployed)
         report = _build_report(context, project, plan, comparison)
@@ -140,14 +139,16 @@ async def prepare_deploy(
 
 
 @contextmanager
-def _printing_warnings_then_errors(inputs: _Inputs, plan: DeployPlan, shown_warnings: Sequence[str]) -> Iterator[None]:
+def _printing_warnings_then_errors(
+    inputs: _Inputs, arguments: Arguments, plan: DeployPlan, shown_warnings: Sequence[str]
+) -> Iterator[None]:
     """Print the new warnings however the checks end. Raises CommandFailed if they refuse the deploy."""
     out = inputs.context.out
     refusals = []
     try:
         yield
     except _Refused:
-        refusals = _refusals(plan, inputs.arguments)
+        refusals = _refusals(plan, arguments)
     finally:
         for warning in plan.warnings:
             if warning not in shown_warnings:
@@ -163,16 +164,18 @@ def _refusals(plan: DeployPlan, arguments: Arguments) -> list[str]:
     return [*plan.errors, *(hazard.refusal for hazard in hazards)]
 
 
-async def _settle_specs(inputs: _Inputs, plan: DeployPlan, values: ValueChanges) -> tuple[_Comparison, DeployPins]:
+async def _settle_specs(
+    inputs: _Inputs, arguments: Arguments, plan: DeployPlan, values: ValueChanges
+) -> tuple[_Comparison, DeployPins]:
     """Make the last changes to the stack file, and compare the result with the swarm."""
     context = inputs.context
-    preview = await preview_services(context, inputs.arguments, plan, values, inputs.registries)
+    preview = await preview_services(context, arguments, plan, values, inputs.registries)
     pin_plan = await add_pins(context.swarm, plan, preview)
     comparison = await _compare(inputs, preview)
     # Only the diff shows which tasks would keep their old ports. The label changes the specs, so compare again.
     if to_replace := [diff.name for diff in comparison.diffs if diff.keeps_old_ports]:
         label_port_changes(plan, to_replace)
-        preview = await preview_services(context, inputs.arguments, plan, values, inputs.registries)
+        preview = await preview_services(context, arguments, plan, values, inputs.registries)
         comparison = await _compare(inputs, preview)
     pins = await plan_pin_writes(context.swarm, plan, pin_plan, preview, comparison.diffs, comparison.deployed)
     diffs = [attrs.evolve(diff, fields=()) if diff.name in pins.postponed else diff for diff in comparison.diffs]
@@ -194,10 +197,12 @@ def _check_specs(inputs: _Inputs, plan: DeployPlan, preview: Preview) -> None:
     check_specs(plan, preview, version_numbers(inputs.context.swarm.api_version))
 
 
-async def _check_sent(inputs: _Inputs, plan: DeployPlan, comparison: _Comparison, unsent: Collection[str]) -> list[str]:
+async def _check_sent(
+    inputs: _Inputs, arguments: Arguments, plan: DeployPlan, comparison: _Comparison, unsent: Collection[str]
+) -> list[str]:
     """Return the unsent services whose update stays paused."""
     plan.errors += [error for name, error in plan.errors_if_sent.items() if name not in unsent]
-    if inputs.arguments.get_flag("with_registry_auth"):
+    if arguments.get_flag("with_registry_auth"):
         unsent_services = {name: inputs.services[name] for name in unsent}
         plan.warnings += await login_renewal_warnings(unsent_services, inputs.registries)
     return await _check_earlier_updates(inputs.context.swarm, plan, comparison.diffs, comparison.deployed, unsent)
@@ -238,9 +243,8 @@ async def _check_earlier_updates(
     return paused
 
 
-async def _make_plan(inputs: _Inputs, reader: ValueReader) -> tuple[DeployPlan, ValueChanges]:
+async def _make_plan(inputs: _Inputs, arguments: Arguments, reader: ValueReader) -> tuple[DeployPlan, ValueChanges]:
     """Check the project against the swarm."""
-    arguments = inputs.arguments
     project = inputs.project
     file = project.file
     should_prune = arguments.get_flag("prune")
@@ -267,7 +271,7 @@ async def _make_plan(inputs: _Inputs, reader: ValueReader) -> tuple[DeployPlan, 
     check_rewritten_variables(plan, file, inputs.services)
     swarm = inputs.context.swarm
     values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=should_prune)
-    await _plan_images(inputs, plan)
+    await _plan_images(inputs, arguments, plan)
     if warning := await swarm.client_warning():
         plan.warnings.append(warning)
     return plan, values
@@ -286,12 +290,12 @@ async def _read_existing(inputs: _Inputs) -> dict[str, dict[str, Any]]:
     return existing
 
 
-async def _plan_images(inputs: _Inputs, plan: DeployPlan) -> None:
+async def _plan_images(inputs: _Inputs, arguments: Arguments, plan: DeployPlan) -> None:
     file = inputs.project.file
     registries = inputs.registries
     logins = [await registries.get_login(service.get("image", "")) for service in plan.tables["services"].values()]
     plan.sends_logins = any(login.header for login in logins)
-    if inputs.arguments.get_text("resolve_image") != "never":
+    if arguments.get_text("resolve_image") != "never":
         await check_images(plan, inputs.context.swarm, file.built_services, registries)
     plan.reset_images = find_images_set_by_hand(plan)
     if built := ", ".join(sorted(file.built_services - file.omitted_services)):
