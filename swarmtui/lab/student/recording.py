@@ -4,7 +4,6 @@ Recording is slow, so the search does without it. This cluster also has a partit
 """
 
 import dataclasses
-import reprlib
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -20,13 +19,13 @@ from swarmtui.lab.student.program import Program
 from swarmtui.lab.student.records import Concern, NodeState, Remark, Sent, StudentStep
 from swarmtui.lab.student.signs import DISK_SIGNS
 from swarmtui.lab.student.validation import check_entries, check_state, kit_class
+from swarmtui.lab.student.value_text import value_text
 from swarmtui.util.screen_text import one_line
 
 STEPS_KEPT_MAX = 300  # of one move
 ENTRIES_READ_MAX = 10_000
 SENT_KEPT_MAX = 50  # of one step
 KIT_VARIABLES = frozenset(vars(Node("", (), Disk())))
-_VALUE_TEXT = reprlib.Repr(maxlevel=3, maxdict=8, maxlist=8, maxset=8, maxstring=60, maxother=60)
 
 
 class RecordingCluster(StudentCluster):
@@ -136,7 +135,7 @@ class RecordingCluster(StudentCluster):
         variables = {name: "?" for name in vars(node) if name not in KIT_VARIABLES}
         for name in variables:
             with suppress(Failed):  # a faulty __repr__ is no mistake in Raft
-                variables[name] = one_line(self.program.supervisor.call(name, _VALUE_TEXT.repr, vars(node)[name]))
+                variables[name] = one_line(self.program.supervisor.call(name, value_text, vars(node)[name]))
         return variables
 
     def _describe_step(
