@@ -8,6 +8,7 @@ These run the student's code, and are used only in a process of its own:
     validation   checks the types of messages and of a node's state
     moves        the moves of the search, and messages in flight
     properties   the five properties of the paper's Figure 3
+    value_text   shows a variable of the student's
     signs        notices that a run is close to a failure
     cluster      the nodes and the messages in flight
     calm         lets time pass on a good network, and checks for progress
