@@ -4,6 +4,7 @@ A program usually reads its settings once, so it must restart after an edit. But
 No system records who has written to a file, so `judge_change` takes the first of these rules that applies:
 
     the file is not the project's, or is a database or a log         DATA
+    it is a script that runs only on an empty database               DATA
     no service can write to it                                       EDIT
     it is writable, and has changed only while the task started      DATA, since an entrypoint may generate it
     its name is not that of settings or code                         UNKNOWN
@@ -24,6 +25,7 @@ _MOSTLY_SETTINGS_SUFFIXES = (".yaml", ".yml", ".xml")  # settings, unless the na
 _NEUTRAL_SUFFIXES = ("", ".json")  # settings only if the name has one of `_SETTINGS_WORDS`
 _SETTINGS_WORDS = frozenset({"conf", "config", "configuration", "settings", "appsettings", "env", "caddyfile"})
 _DATA_WORDS = frozenset({"data", "state", "cache", "history"})
+_FIRST_RUN_SCRIPTS = "/docker-entrypoint-initdb.d/"  # of the official images of PostgreSQL, MySQL and MongoDB
 _LOG_NAME = re.compile(r"(.*[._-])?(log|out)(\.\d+|\.txt|\.jsonl?)?|syslog")
 
 
@@ -48,6 +50,8 @@ class ChangedFile(Struct, frozen=True, kw_only=True):
 def judge_change(file: ChangedFile) -> Change:
     names = [PurePath(path).name.lower() for path in file.paths]
     if not file.is_of_project or file.is_database or any(map(_LOG_NAME.fullmatch, names)):
+        return Change.DATA
+    if any(path.startswith(_FIRST_RUN_SCRIPTS) for path in file.paths):
         return Change.DATA
     if not file.is_writable and not file.has_writer:
         return Change.EDIT

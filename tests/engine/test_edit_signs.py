@@ -31,6 +31,8 @@ def judge(*paths: str, **changes: bool) -> Change:
         ("app.sqlite", {"is_database": True}, Change.DATA),
         ("app.sqlite", {**READ_ONLY, "is_database": True}, Change.DATA),
         ("access.log", READ_ONLY, Change.DATA),
+        ("/docker-entrypoint-initdb.d/init.sql", READ_ONLY, Change.DATA),
+        ("/etc/postgresql/postgresql.conf", READ_ONLY, Change.EDIT),
     ],
 )
 def test_who_can_write_to_the_file_decides_first(path, facts, change):

@@ -56,9 +56,9 @@ def _version(path: str, status: os.stat_result, task_id: str) -> str:
 
 
 def write_mounted(task_directory: Path, sources: MountedSources) -> None:
-    if sources.by_path:
-        with suppress(OSError):  # a full disk must not keep the task from starting
-            record_marker(task_directory / FILE_NAME, MountedSources).write(sources, durable=False)
+    """Write the record even if it is empty, so that an earlier task's is not taken for the latest."""
+    with suppress(OSError):  # a full disk must not keep the task from starting
+        record_marker(task_directory / FILE_NAME, MountedSources).write(sources, durable=False)
 
 
 def read_mounted(task_directory: Path) -> MountedSources | None:

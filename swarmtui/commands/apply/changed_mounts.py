@@ -72,10 +72,12 @@ def _compare(
 def _describe_file(context: Context, task: Task, tables: TableSnapshot, path: Path) -> ChangedFile:
     single_mounts = [mount for mount in _bind_mounts(task.spec) if _real_path(context, mount.source) == path]
     is_named_from_project = any(not mount.source.startswith(("/", "~")) for mount in single_mounts)
+    is_in_project = is_named_from_project or path.is_relative_to(_real_path(context, "."))
     templates = (service.spec.task_template for service in tables.services)
     return ChangedFile(
         paths=[str(path), *(mount.target for mount in single_mounts)],
-        is_of_project=is_named_from_project or path.is_relative_to(_real_path(context, ".")),
+        # No mount matches a source with a template, such as the slot's number. That is a task's own file.
+        is_of_project=bool(single_mounts) and is_in_project,
         is_database=is_database_file(path.parent, path.name),
         is_writable=any(not mount.read_only for mount in single_mounts),
         has_writer=any(_can_write(context, template, path) for template in templates),
@@ -110,7 +112,7 @@ def _has_changed_since_ready(task: Task, path: Path) -> bool:
 
 
 def _last_starts(context: Context, tasks: Iterable[Task]) -> Iterator[tuple[Task, MountedSources]]:
-    """Yield the newest task of each slot whose container has started with bind mounts, and what it has mounted."""
+    """Yield the newest task of each slot whose container has started, and what it has mounted."""
     layout = Layout(context.cluster.directory)
     node_names = {node.id: node.name for node in context.cluster.manifest.nodes}
     found_slots = set()

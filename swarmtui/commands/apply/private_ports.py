@@ -41,9 +41,13 @@ async def _names_with_containers(cluster_id: str, engine: Engine) -> set[str]:
 
 
 def with_stored_ports(wanted: ServiceSpec, stored: ServiceSpec) -> ServiceSpec:
-    """Return `wanted` with the stored private ports in their order, and then its new ones."""
+    """Return `wanted` with the stored private ports in their order, and then its new ones.
+
+    A private port is a guess that the program speaks TCP. It goes once the file publishes that number for UDP.
+    """
     new_ports = _private_ports(wanted)
-    kept = [new_ports.pop(target, port) for target, port in _private_ports(stored).items()]
+    newly_udp = _udp_targets(wanted) - _udp_targets(stored) - new_ports.keys()
+    kept = [new_ports.pop(target, port) for target, port in _private_ports(stored).items() if target not in newly_udp]
     return _with_private_ports(wanted, [*kept, *new_ports.values()])
 
 
@@ -59,6 +63,10 @@ def is_replaced_only_for_port(wanted: ServiceSpec, stored: Service) -> bool:
 def _private_ports(spec: ServiceSpec) -> dict[int, PortConfig]:
     """Return the private ports by the container's own number."""
     return {port.target_port: port for port in spec.endpoint_spec.ports if is_private(port)}
+
+
+def _udp_targets(spec: ServiceSpec) -> set[int]:
+    return {port.target_port for port in spec.endpoint_spec.ports if port.protocol == "udp"}
 
 
 def _with_private_ports(spec: ServiceSpec, ports: Iterable[PortConfig]) -> ServiceSpec:

@@ -10,6 +10,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import attrs
+
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
@@ -20,6 +22,7 @@ from swarmtui.objects.file_labels import FILE_LABEL, is_from, outside_file_of
 from swarmtui.objects.jobs import has_finished
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.project_paths import relative_if_inside
+from swarmtui.objects.records import Config, Secret, Service, Task
 from swarmtui.objects.secret_references import (
     BYTES_MAX,
     SECRET,
@@ -37,7 +40,6 @@ lazy from swarmtui.client.secrets import staging_operation
 
 if TYPE_CHECKING:
     from swarmtui.client.secrets import Values
-    from swarmtui.objects.records import Config, Secret, Service, Task
 
 
 def value_store(context: Context, kind: str) -> Values[Secret] | Values[Config]:
@@ -146,6 +148,22 @@ def plan_value(context: Context, source: ValueSource, tables: TableSnapshot) -> 
         newest = newest_by_name(tables.values).get((source.kind, source.name.lower()))
         values = value_store(context, source.kind)
         return staging_operation(values, newest, source.name, value, labels, may_hold_variables=not source.file)
+
+
+def plan_older_seals(source: ValueSource, tables: TableSnapshot, planned: Create | Update | None) -> list[Update]:
+    """Return the writes that seal the generations of a file's `content` which an earlier release stored as plain text.
+
+    They stay for a rollback, and may hold today's password. `planned` is the write that `plan_value` has returned.
+    """
+    if source.file:
+        return []
+    generations = (value for value in tables.values if value.name.lower() == source.name.lower())
+    return [
+        Update(attrs.evolve(value, may_hold_variables=True), version=value.version)
+        for value in generations
+        if isinstance(value, Config) and source.kind == value.TABLE and not value.may_hold_variables
+        if planned is None or value.id != planned.record.id
+    ]
 
 
 async def stage_source(context: Context, source: ValueSource) -> Secret | Config | None:

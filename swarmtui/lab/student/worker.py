@@ -5,9 +5,11 @@ mistakes. They are no protection against code that means harm.
 """
 
 import gc
+import os
 import resource
 import signal
 import sys
+import threading
 import time
 from contextlib import suppress
 from multiprocessing.connection import Connection
@@ -20,6 +22,7 @@ from swarmtui.lab.student.scripted import ScriptedRun
 from swarmtui.lab.student.supervision import Supervisor
 from swarmtui.lab.syntax import InvalidMove
 
+PARENT_CHECK_S = 1.0
 MEMORY_BYTES_MAX = 2 * 1024**3
 PROGRESS_INTERVAL_S = 0.1
 _NO_THREADS = "starts a thread. The lab calls one handler at a time and runs the timers, so remove it."
@@ -85,9 +88,17 @@ def serve(connection: Connection, path: str) -> None:
             connection.send(error.failure)
 
 
+def _exit_with_parent(parent: int) -> None:
+    """A handler that blocks would otherwise outlive a command that is killed."""
+    while os.getppid() == parent:
+        time.sleep(PARENT_CHECK_S)
+    os._exit(1)
+
+
 def main() -> None:
     descriptor, path = sys.argv[1:]
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # Ctrl-C is not an exception of the student's code
+    threading.Thread(target=_exit_with_parent, args=(os.getppid(),), daemon=True).start()
     with suppress(ValueError, OSError):  # the limit is already lower, or the system has none
         resource.setrlimit(resource.RLIMIT_AS, (MEMORY_BYTES_MAX, MEMORY_BYTES_MAX))
     sys.addaudithook(_refuse_event)

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from swarmtui.agent.task.mounted_sources import DIGEST_BYTES_MAX, read_sources
+from swarmtui.agent.task.mounted_sources import DIGEST_BYTES_MAX, read_mounted, read_sources, write_mounted
 
 LARGE = "x" * (DIGEST_BYTES_MAX + 1)
 
@@ -27,3 +27,8 @@ def test_a_file_in_a_mounted_directory_does_not_count(tmp_path):
     before = read_sources([str(tmp_path)], "task")
     (tmp_path / "new").write_text("code")
     assert read_sources([str(tmp_path)], "task") == before
+
+
+def test_a_start_without_mounts_is_recorded_too(tmp_path):
+    write_mounted(tmp_path, read_sources([], "task"))
+    assert read_mounted(tmp_path).by_path == {}

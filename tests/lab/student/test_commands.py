@@ -1,14 +1,19 @@
 """`lab new` and `lab test`, with the real processes in which a student's code runs."""
 
 import json
+import os
+import subprocess
+import sys
 from pathlib import Path
 
+import psutil
 import pytest
 
 from swarmtui.cli.main import main
 from swarmtui.lab.student import process
 from swarmtui.lab.student.report import wrapped
 from tests.lab.student.mistakes import MISTAKES, edited_solution
+from tests.support.waiting import wait_for
 
 GUIDE = Path(__file__).parents[3] / "docs/guides/own-raft.md"
 START = "self.votes = set()"
@@ -117,6 +122,24 @@ def test_code_that_waits_forever_is_ended(lab, monkeypatch):
     code, report, _ = lab("test", "a.py")
     assert code == 1
     assert "Your code has not returned" in report
+
+
+@pytest.mark.slow
+def test_code_that_waits_forever_does_not_outlive_a_killed_command(tmp_path):
+    (tmp_path / "a.py").write_text("import os, queue\nos.mkdir('loaded')\nqueue.Queue().get()\n")
+    command = [sys.executable, "-m", "swarmtui", "lab", "test", "a.py"]
+    with subprocess.Popen(command, cwd=tmp_path, env={**os.environ, "SWARMTUI_WARM": "0"}) as lab_test:
+        wait_for((tmp_path / "loaded").exists, "the student's code")
+        (worker,) = psutil.Process(lab_test.pid).children()
+        lab_test.kill()
+
+    def has_ended() -> bool:
+        try:
+            return worker.status() == psutil.STATUS_ZOMBIE
+        except psutil.NoSuchProcess:
+            return True
+
+    wait_for(has_ended, "the end of the student's process")
 
 
 @pytest.mark.parametrize("words", [("--seconds", "0"), ("--seconds", "nan"), ("--seed", "x")])

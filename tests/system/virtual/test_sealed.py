@@ -154,3 +154,29 @@ async def test_a_log_replays_to_the_same_versions_with_any_set_of_keys(world: Wo
     with_both = replay(world, Keyring((first, second)))
     for some in ((), (first,), (second,)):
         assert replay(world, Keyring(some)) == with_both
+
+
+@simulated
+async def test_a_label_that_a_template_copies_into_the_task_is_sealed(world: World) -> None:
+    template = '{{index .Service.Labels "basic-auth"}}'
+    world.write("compose.yaml", FILE.replace("environment: {", f"environment: {{AUTH: '{template}', "))
+    await up(world, "made-up")
+    assert files_with(world, "made-up") == []
+    await world.must("down")
+    await up(world, "made-up")
+    assert world.running("web")[0].environment["AUTH"] == "made-up-label"
+
+
+@simulated
+async def test_up_seals_the_generations_of_a_config_that_were_stored_in_plain_text(world: World) -> None:
+    world.write("compose.yaml", FILE)
+    await up(world, "first")
+    await up(world, "second")
+    async with connect_to(world.cluster_directory) as cluster:
+        for config in list(world.store.all(Config)):
+            as_before = attrs.evolve(config, may_hold_variables=False)
+            await cluster.transact(Transaction((Update(as_before, version=config.version),)))
+    version = web(world).spec_version
+    await up(world, "second")
+    assert [config.may_hold_variables for config in world.store.all(Config)] == [True, True]
+    assert web(world).spec_version == version
