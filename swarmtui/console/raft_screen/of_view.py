@@ -62,12 +62,19 @@ def _with_topic(picture: RaftPicture, topic: Passage | None) -> RaftPicture:
 
 
 def _failing_service(view: View) -> str:
-    service = next((service for service in view.snapshot.services if service.is_failing), None)
-    if service is None or not view.has_snapshot_of_step:
+    """Return why a service lacks tasks, because the header reports that and this screen shows no task."""
+    if not view.has_snapshot_of_step:
         return ""
-    errors = (task.brief_error for task in view.snapshot.tasks_by_service[service.name] if task.past and task.error)
-    error = next(errors, "")
-    return f"{service.name} failed: {error}" if error else f"{service.name}: {service.text}"
+    for service in view.snapshot.services:
+        if not (service.is_failing or service.is_below_desired):
+            continue
+        tasks = view.snapshot.tasks_by_service[service.name]
+        running = {task.name for task in tasks if task.is_running}
+        if failed := next((task for task in tasks if task.past and task.error and task.name not in running), None):
+            return f"{service.name} failed: {failed.brief_error}"
+        if service.is_failing:
+            return f"{service.name}: {service.text}"
+    return ""
 
 
 def _with_snapshot(picture: RaftPicture, view: View) -> RaftPicture:

@@ -8,7 +8,7 @@ import trio
 from swarmtui.console.lesson_view import passage_finder
 from swarmtui.console.stories.catalogue import NoReplay, banner_replay, entry_replay
 from swarmtui.lessons.lesson import Messages, MessageTopic
-from tests.console.support.story_console import phases, story_console
+from tests.console.support.story_console import CRASHES, phases, story_console
 from tests.system.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
@@ -121,3 +121,11 @@ async def test_an_entry_without_steps_is_explained(world: World):
         with pytest.raises(NoReplay) as refusal:
             entry_replay(1, console.reports)
         assert refusal.value.subject == 1
+
+
+@simulated
+async def test_a_task_that_waits_for_its_restart_is_named_with_its_error(world: World):
+    async with story_console(world) as console:
+        assert "failed" not in console.screen()
+        await console.run(f"service create --detach --name flaky --restart-delay 30s {CRASHES}", 3)
+        assert "flaky failed: exit 1" in console.screen()
