@@ -127,5 +127,5 @@ async def test_an_entry_without_steps_is_explained(world: World):
 async def test_a_task_that_waits_for_its_restart_is_named_with_its_error(world: World):
     async with story_console(world) as console:
         assert "failed" not in console.screen()
-        await console.run(f"service create --detach --name flaky --restart-delay 30s {CRASHES}", 3)
+        await console.run(f"service create --detach --name flaky --restart-delay 30s -- {CRASHES}", 3)
         assert "flaky failed: exit 1" in console.screen()
