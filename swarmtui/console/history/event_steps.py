@@ -5,14 +5,13 @@ from collections.abc import Iterable, Iterator, Mapping
 from swarmtui.explain.event_fields import new_availability
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import FaultAction, HostFault, PowerChange
-from swarmtui.objects.faults.fault_kinds import FaultKind, traits_of
+from swarmtui.objects.faults.fault_kinds import traits_of
 from swarmtui.objects.states import Availability
 from swarmtui.steps.step import STAMPS_PER_S, Cause, Power, Step
 from swarmtui.wire import host_calls
 
 Sides = tuple[tuple[str, ...], ...]
 
-_POWER_OF_FAULT: Mapping[str, Power] = {FaultKind.KILL: Power.KILLED, FaultKind.PAUSE: Power.PAUSED}
 _POWER_OF_CHANGE: Mapping[str, tuple[Power, str]] = {
     host_calls.Power.STOPPED: (Power.STOPPED, "has stopped"),
     host_calls.Power.EXITED: (Power.KILLED, "has exited"),
@@ -46,13 +45,14 @@ class EventSteps:
             yield Step(names[event.object], stamp, Cause.NOTE, text=_AVAILABILITY_TEXTS[availability])
 
     def _power_steps(self, fault: HostFault, stamp: int) -> Iterator[Step]:
+        traits = traits_of(fault.kind)
         for node in fault.nodes:
             if fault.action == FaultAction.BEGIN:
                 self._power_faults[node] = fault.id
-                power = _POWER_OF_FAULT.get(fault.kind, "")
+                power = traits.power_state if traits.halts_at_once else ""
                 yield Step(node, stamp, Cause.FAULT, text=f"is {power or 'told to stop'}", power=power)
             elif fault.action == FaultAction.END and self._power_faults.get(node, fault.id) == fault.id:
-                if fault.kind == FaultKind.PAUSE:
+                if not traits.ends_process:
                     yield Step(node, stamp, Cause.HEAL, text="resumes", power=Power.RUNNING)
                 else:  # it runs again from its own first step on
                     yield Step(node, stamp, Cause.HEAL, text="is started again")
