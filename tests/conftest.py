@@ -27,6 +27,7 @@ pytest_plugins = [
     "tests.support.skipped",
     "tests.support.cpu_time",
     "tests.support.slow_files",
+    "tests.support.sampled_cases",
     "tests.support.soak",
     "tests.support.time_limits",
     "tests.support.virtual_time",

@@ -34,7 +34,8 @@ def machine_in(base: Path) -> Iterator[Machine]:
     for name in read_processes(layout).values():
         process = name.find()
         if process is not None:
-            process.kill()
+            with contextlib.suppress(psutil.NoSuchProcess):  # it may have ended with its host
+                process.kill()
     _end_all_in(base)
     while left := marked(manifest.id):  # a process may have forked since the last search
         for process in left:
