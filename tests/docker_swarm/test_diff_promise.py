@@ -169,6 +169,7 @@ def test_the_diff_predicts_the_deploy_of_a_stack_that_docker_deployed(stack, mod
     assert replaced == (edits.keys() if mode == "always" else {"variable", "renamed"})
 
 
+@pytest.mark.release
 def test_the_diff_predicts_the_deploy_of_fields_that_docker_rewrites(stack, monkeypatch):
     tables = {
         "volumes": {"data": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}},
@@ -213,6 +214,7 @@ def test_the_diff_predicts_a_deploy_in_the_middle_of_an_update_of_ports(stack):
     assert stack.deploy("--resolve-image=never") == {"web": "some"}
 
 
+@pytest.mark.release
 def test_ports_that_change_with_the_placement_reach_the_tasks(stack):
     def published():
         (task,) = stack.running()["app_web"]

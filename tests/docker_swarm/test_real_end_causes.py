@@ -49,6 +49,7 @@ def advised_check_output(project, problem):
     ).stdout
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_each_death_has_its_cause_and_only_the_advised_command_shows_a_checks_output(one_node_swarm, tmp_path):
     project = Project(tmp_path, one_node_swarm)

@@ -52,6 +52,7 @@ async def outcome(line, docker, container):
     return done.returncode, re.sub(rb"\b[a-z0-9]{25}\b", b"ID", done.stdout), done.stderr
 
 
+@pytest.mark.release
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 async def test_output_and_exit_code_are_dockers_with_input_that_is_unread_large_or_closed(monkeypatch):
     with real_swarm(ssh=True) as real:

@@ -107,6 +107,7 @@ def test_every_problem_is_named_before_anything_changes(project):
     assert (project.names("service"), project.names("secret")) == (["app_taken", "proxy"], [])
 
 
+@pytest.mark.release
 def test_a_deploy_passes_on_the_registry_login_and_never_erases_a_stored_one(project):
     swarm, image = project.swarm, f"{REGISTRY}/private"
     colleague = Project(project.directory, swarm)

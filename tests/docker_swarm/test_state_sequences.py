@@ -142,6 +142,7 @@ def test_a_service_that_is_scaled_down_after_crashes_is_healthy(one_node_swarm, 
         sequence.check()
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_our_state_agrees_with_docker_after_a_short_random_sequence(one_node_swarm, monkeypatch):
     Sequence(one_node_swarm, "limited", monkeypatch).run(seed=40, length=6)

@@ -243,6 +243,7 @@ def play_randomly(seed: int, without: str) -> LabRun:
     return run
 
 
+@pytest.mark.release
 @pytest.mark.slow
 @pytest.mark.parametrize("seeds", [1, pytest.param(20, marks=pytest.mark.slow)], ids=["500", "10000"])
 def test_random_moves_violate_nothing_and_the_cluster_recovers(seeds):

@@ -74,6 +74,7 @@ def test_extreme_top_level_values_in_a_compose_file_cause_no_internal_error(tmp_
         read(tmp_path / "compose.yaml", f"services: {{a: {{command: x}}}}\n{key.replace('@', value)}")
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_extreme_values_in_cluster_toml_cause_no_internal_error(tmp_path):
     for text in variants((Path(__file__).parents[1] / "data" / "every-key.toml").read_text()):

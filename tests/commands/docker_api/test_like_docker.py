@@ -74,6 +74,7 @@ def set_node(client, name, role, availability):
     change(client.nodes, name, lambda node: node.update({"Role": role, "Availability": availability}))
 
 
+@pytest.mark.release
 def test_the_tutorial_prints_the_same_output_as_on_docker(ours, real):
     def run(client):
         script = ["bash", Path(__file__).with_name("tutorial.sh"), *client]

@@ -278,6 +278,7 @@ def test_the_removal_of_a_stack_waits_only_for_tasks_that_will_go(task, is_await
     assert delays_removal(task, {"down"}) is is_awaited
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_a_real_service_keeps_its_settings_and_tasks(real_shell, one_node_swarm):
     swarm = one_node_swarm

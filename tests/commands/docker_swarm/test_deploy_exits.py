@@ -103,6 +103,7 @@ def test_values_are_hidden_in_output(line, shown):
     assert re.sub(r"<hidden \w+>", "*", redacted_output(line, spec, secrets)) == shown
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_a_real_crash_and_a_rollback_are_explained_and_a_retry_fails(one_node_swarm, tmp_path):
     project = Project(tmp_path, one_node_swarm)

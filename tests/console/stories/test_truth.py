@@ -229,6 +229,7 @@ def check_keys(seed: int, commands: list[str], events_kept: int) -> dict[str, Re
     return played
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_the_keys_play_no_older_story_after_any_kind_of_command():
     played = check_keys(1, list(COMMANDS), FEW_EVENTS)
@@ -243,6 +244,7 @@ def test_the_keys_play_no_older_story_in_many_runs(seed):
     check_keys(seed, commands, dice.choice((5, FEW_EVENTS, 100, event_buffer.EVENTS_MAX)))
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_every_kind_of_step_is_true():
     failures = in_turn(
@@ -258,6 +260,7 @@ def test_every_kind_of_step_is_true():
     assert set(checked) >= set(Phase) - {Phase.END}  # which says that there is nothing more to tell
 
 
+@pytest.mark.release
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("first_seed", "situation"),

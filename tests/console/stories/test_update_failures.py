@@ -65,6 +65,7 @@ async def test_a_restarted_global_task_is_named_after_its_node(world: World):
         assert crashes(entry_replay(index, console.reports).story) == ["the new agent.n4 failed"]
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("is_rollback", [False, True], ids=["update", "rollback"])
 @simulated
 async def test_the_tasks_of_a_later_service_with_the_same_name_are_left_out(world: World, is_rollback):

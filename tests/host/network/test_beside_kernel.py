@@ -26,6 +26,7 @@ def observe(world: str, directory: Path) -> dict[str, object]:
     return json.loads(subprocess.run(command, cwd=directory, check=True, stdout=subprocess.PIPE, timeout=100).stdout)
 
 
+@pytest.mark.release
 def test_proxied_faults_differ_from_kernel_faults_only_as_documented(tmp_path: Path) -> None:
     kernel, ours = observe("kernel", tmp_path / "kernel"), observe("swarmtui", tmp_path / "ours")
     assert kernel["the server received"] == ["left", "waited"]

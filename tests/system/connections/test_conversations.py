@@ -34,12 +34,14 @@ def real(tmp_path: Path) -> Iterator[RealCluster]:
     ended(real)
 
 
+@pytest.mark.release
 def test_a_process_is_called_as_without_swarmtui(real: RealCluster, seed: int, count: int) -> None:
     with processes(real) as servers:
         differences = find_differences(real, servers, [*generate(seed, count), BUSY])
     assert not differences, "\n".join(differences)
 
 
+@pytest.mark.release
 def test_a_container_is_called_as_with_docker_run(engine: OwnEngine, real: RealCluster, seed: int, count: int) -> None:
     with containers(real, engine) as servers:
         differences = find_differences(real, servers, generate(seed, count))

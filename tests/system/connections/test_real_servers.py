@@ -140,6 +140,7 @@ def count_redis_connections(project: Project) -> int:
     return int(wait_for(read_count, "Redis")[0])
 
 
+@pytest.mark.release
 def test_status_agrees_with_real_clients(project: Project) -> None:
     servers = project.servers
     working = dict.fromkeys(servers, HELLO)

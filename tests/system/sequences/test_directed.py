@@ -163,6 +163,7 @@ def test_the_order_holds_across_a_service_that_up_left_out(command) -> None:
     check(UP, move(User.stop, "proxy"), move(User.power_cut), move(User.up, "migrate"), move(command))
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("name", KILLED_IN_CI)
 def test_a_command_that_is_killed_after_any_write_can_be_repeated_at_once(name: str) -> None:
     check_each_kill(KILLED_IN_CI[name], pause_s=0.0)

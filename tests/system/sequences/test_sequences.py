@@ -27,6 +27,7 @@ def passes(seed: int, variant: Variant, engine: OwnEngine | None) -> None:
         pytest.fail(outcome.report_with_command(), pytrace=False)
 
 
+@pytest.mark.release
 @pytest.mark.slow
 @pytest.mark.cluster
 @pytest.mark.parametrize("seed", SEEDS[Variant.PROCESSES])

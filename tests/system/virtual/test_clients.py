@@ -254,6 +254,7 @@ CASES = [
 ]
 
 
+@pytest.mark.release
 @pytest.mark.parametrize(("fault", "size", "profile"), CASES)
 def test_clients_work_beside_a_failing_minority(fault, size, profile):
     async def scenario(world: World) -> None:

@@ -14,6 +14,7 @@ SLOW_PACES = (*PACE_STEPS[1:], "stop")
 HELD_S = 30
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("timing", ["", "--timing classroom"])
 @simulated
 async def test_a_lock_is_taken_and_kept_at_every_pace(world: World, timing):

@@ -23,6 +23,7 @@ def write_project(world: World, version: str, restart: str, monitor_s: int, **ke
     world.write("compose.yaml", json.dumps({"services": {"web": service | keys}}))
 
 
+@pytest.mark.release
 @pytest.mark.parametrize(("restart", "monitor_s"), [("no", LONG_MONITOR_S), ("always", 5)])
 @simulated
 async def test_up_starts_the_failed_slot_again_before_it_replaces_others(world: World, restart: str, monitor_s: int):

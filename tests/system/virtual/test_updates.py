@@ -247,6 +247,7 @@ async def test_a_change_of_constraints_that_replaces_no_task_is_a_completed_upda
     assert running(world) == before
 
 
+@pytest.mark.release
 @pytest.mark.parametrize(("kilobytes", "parallelism"), [(500, 1), (340, 2)])
 @simulated
 async def test_services_near_the_size_limit_are_updated_and_rolled_back(world: World, kilobytes, parallelism):
@@ -261,6 +262,7 @@ async def test_services_near_the_size_limit_are_updated_and_rolled_back(world: W
     assert versions == [("api", "2")] * 2 + [("web", "1")] * 2
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("line", ["service update --env-add V=2 db", "restart db"])
 @simulated
 async def test_large_dependents_are_each_restarted_once(world: World, line: str):

@@ -40,6 +40,7 @@ async def elect(world):
     return world.trace()
 
 
+@pytest.mark.release
 def test_a_seed_gives_the_same_events_in_another_process():
     assert trace_of_case(7, hash_seed="1") == trace_of_case(7, hash_seed="2") != ""
 

@@ -48,6 +48,7 @@ def check_return(snapshot: ClusterSnapshot, console: VirtualConsole, *, stopped_
     assert stopped_s <= told_s <= stopped_s + within_s, pane
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("repair", ["heal n1 n2 n3", "start n1 n2"])
 @simulated
 async def test_the_tasks_that_move_afterwards_are_part_of_that_row(world: World, repair: str):

@@ -55,6 +55,7 @@ class Holder:
         self.process.communicate()
 
 
+@pytest.mark.release
 def test_a_lock_has_one_holder_when_the_leader_or_the_holder_dies(cluster: RealCluster):
     cluster.up(managers=3)
     assert cluster.run("lock", "once", "--", "sh", "-c", "exit 5", expect=5).stderr == ""
@@ -96,6 +97,7 @@ def lock_keys(cluster: RealCluster) -> list[str]:
     return [row["key"] for row in cluster.run("kv", "ls", "locks/deploy", "--format", "json").json]
 
 
+@pytest.mark.release
 def test_a_holder_that_cannot_renew_its_lease_stops_its_command(cluster: RealCluster):
     cluster.up(managers=3)
     holder = Holder(cluster, "holder")

@@ -233,6 +233,7 @@ def test_an_unclosed_connection_keeps_working_and_does_not_block_exit(place) -> 
     assert (done.returncode, done.stderr) == (0, b"")
 
 
+@pytest.mark.release
 def test_a_type_checker_knows_parameters_and_results(tmp_path: Path) -> None:
     pytest.importorskip("mypy")
     (tmp_path / "user.py").write_text("""

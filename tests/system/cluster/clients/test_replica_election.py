@@ -64,6 +64,7 @@ class Counter:
         print(f"{len(counts)} acknowledged increments")
 
 
+@pytest.mark.release
 def test_another_replica_takes_over_from_one_that_is_cut_off(cluster):
     counter = Counter(cluster)
     counter.take_over_after("partition")

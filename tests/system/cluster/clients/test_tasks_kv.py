@@ -33,6 +33,7 @@ sleep 300
 """
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_a_task_reads_and_writes_kv_and_nothing_else(cluster: RealCluster):
     cluster.up(FILE.format(script=SCRIPT))

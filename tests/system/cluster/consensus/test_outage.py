@@ -22,6 +22,7 @@ def open_at_both_ends() -> set[tuple[str, str]]:
     return {(local, peer) for local, peer in ends if (peer, local) in ends}
 
 
+@pytest.mark.release
 def test_no_connection_is_left_waiting_for_a_retransmission(tmp_path: Path) -> None:
     with isolated_cluster(tmp_path) as cluster:
         cluster.run("kv", "put", "color", "red")

@@ -36,6 +36,7 @@ depends_on = { migrate = { condition = "service_completed_successfully" } }
 READER = "cp $SWARMTUI_SECRETS/password read; exec sleep 1000"
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("with_file", [True, False])
 def test_a_restored_cluster_does_not_repeat_finished_work(cluster: RealCluster, with_file: bool) -> None:
     def wait_listed(*texts: str) -> None:

@@ -19,6 +19,7 @@ volumes = ["data:/data"]
 """
 
 
+@pytest.mark.release
 def test_tasks_and_changes_of_membership_use_the_disk_outside_the_event_loops(cluster):
     calls = cluster.directory / "disk-calls"
     cluster.environment["DISK_CALLS"] = str(calls)

@@ -28,6 +28,7 @@ def wait_starts(engine: OwnEngine, count: int) -> None:
     wait_for(lambda: starts() == count, f"{count} starts in the container's own file")
 
 
+@pytest.mark.release
 def test_a_restart_reuses_the_container_and_a_change_replaces_it(project: RealCluster, engine: OwnEngine) -> None:
     port = free_port()
     (project.directory / "token").write_text("sesame")

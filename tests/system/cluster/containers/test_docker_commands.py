@@ -64,6 +64,7 @@ def test_the_restart_policy_starts_a_killed_container_again(project: RealCluster
     assert engine.names() == ["shop-web-1"]
 
 
+@pytest.mark.release
 def test_up_starts_the_containers_that_docker_has_just_stopped(project: RealCluster, engine: OwnEngine) -> None:
     graceful = box(COUNT_STARTS, stop_grace_period="5s", stop_signal="SIGTERM")
     services = {
@@ -82,6 +83,7 @@ def test_up_starts_the_containers_that_docker_has_just_stopped(project: RealClus
     assert "HEALTHY" in project.run("status").stdout.split()
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("restart", ["no", "always"])
 def test_start_starts_a_container_that_docker_has_just_stopped(
     project: RealCluster, engine: OwnEngine, restart: str
@@ -100,6 +102,7 @@ def test_start_starts_a_container_that_docker_has_just_stopped(
     wait_starts(project, 3)
 
 
+@pytest.mark.release
 def test_a_container_that_docker_has_stopped_is_a_problem_and_a_one_shot_is_not(
     project: RealCluster, engine: OwnEngine
 ) -> None:

@@ -44,6 +44,7 @@ def projects(tmp_path: Path, engine: OwnEngine) -> Iterator[list[RealCluster]]:
         ended(cluster)
 
 
+@pytest.mark.release
 def test_only_another_checkout_of_the_repository_is_named_until_the_fix_is_made(projects: list[RealCluster]) -> None:
     main, second, unrelated = projects
     assert "on the network" not in main.run("up", "-d", "db").stderr

@@ -29,6 +29,7 @@ def test_an_images_check_is_run_and_a_service_with_a_directory_as_secret_is_not_
     assert "opened" not in said
 
 
+@pytest.mark.release
 def test_up_wait_applies_an_edit_of_an_image_or_a_mounted_file_and_nothing_else(project: RealCluster) -> None:
     def read(path: str) -> str:
         return project.run("exec", "-T", "web", "cat", path).stdout

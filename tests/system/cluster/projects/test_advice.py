@@ -73,6 +73,7 @@ def adviser(cluster: RealCluster) -> Adviser:
     return Adviser(cluster)
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_the_advice_for_a_lost_manager_and_a_lost_majority_works(adviser: Adviser) -> None:
     adviser.lose("n2")
@@ -130,6 +131,7 @@ def test_the_advice_for_managers_replaced_by_older_copies_works(adviser: Adviser
     assert cluster.status()["leader"] == "n2"
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_the_advice_for_killed_paused_or_partitioned_managers_works(adviser: Adviser) -> None:
     cluster = adviser.cluster
@@ -169,6 +171,7 @@ def test_the_advice_for_a_taken_port_works(adviser: Adviser) -> None:
         adviser.assert_up_succeeds()
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_the_advice_for_a_damaged_log_or_node_json_works(adviser: Adviser) -> None:
     def flip(path: Path) -> None:

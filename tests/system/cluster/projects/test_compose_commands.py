@@ -32,6 +32,7 @@ def runner(cluster: RealCluster, options: str = ""):
     return run
 
 
+@pytest.mark.release
 def test_a_makefile_builds_and_runs_containers(cluster, engine):
     here, port = cluster.directory, free_port()
     (here / "app").mkdir()
@@ -65,6 +66,7 @@ services:
     assert run("images --format {{.Service}}") == "db"
 
 
+@pytest.mark.release
 def test_a_makefile_restarts_and_recreates_containers(cluster, engine):
     here, run = cluster.directory, runner(cluster, "-f dev.yaml")
     common = "command: sleep 999, stop_signal: SIGKILL, deploy: {update_config: {monitor: 0s}}"
@@ -104,6 +106,7 @@ def test_images_are_pulled_and_only_named_builds_are_pushed(cluster, engine):
     assert "nothing to push" in cluster.run("push").stderr
 
 
+@pytest.mark.release
 def test_a_makefile_scales_stops_and_removes_processes(cluster):
     here, run = cluster.directory, runner(cluster)
     stubborn = """  web: {command: [sh, -c, "trap '' TERM; echo ready; sleep 999"], stop_grace_period: 100s}\n"""
@@ -133,6 +136,7 @@ def test_a_makefile_scales_stops_and_removes_processes(cluster):
     run("up --abort-on-container-exit", 7)
 
 
+@pytest.mark.release
 def test_options_before_the_command_select_the_cluster(cluster):
     here, run = cluster.directory, runner(cluster)
     (here / "sub").mkdir()
@@ -158,6 +162,7 @@ def test_options_before_the_command_select_the_cluster(cluster):
     assert run("ps --services") == "outer"
 
 
+@pytest.mark.release
 def test_another_project_in_the_directory_removes_no_services(cluster):
     here, run = cluster.directory, runner(cluster)
     (here / "compose.yaml").write_text("services: {db: {command: sleep 999}}")

@@ -54,6 +54,7 @@ def take_runs(cluster: RealCluster) -> list[str]:
     return names
 
 
+@pytest.mark.release
 def test_only_run_starts_a_manual_job_and_it_runs_its_dependencies_each_time(cluster: RealCluster, port: int) -> None:
     assert cluster.run("run", "seed").stdout == f"localhost:{port}\n"
     assert take_runs(cluster) == ["migrate", "seed"]

@@ -66,6 +66,7 @@ def assert_holds_back(real: RealCluster, port: int) -> None:
     assert not real.running("web")
 
 
+@pytest.mark.release
 def test_the_migration_runs_on_the_other_server_only_on_request(real: RealCluster, port: int) -> None:
     with socket.create_server(("127.0.0.1", port)) as server:
         assert_holds_back(real, port)
@@ -91,6 +92,7 @@ def test_the_migration_runs_on_the_other_server_only_on_request(real: RealCluste
         real.wait_running("web", 1)
 
 
+@pytest.mark.release
 def test_run_uses_the_other_server_only_while_db_is_scaled_to_0(real: RealCluster, port: int) -> None:
     real.run("up", "-d", "db")
     real.run("stop", "db")
@@ -115,6 +117,7 @@ services:
     assert real.running("web")
 
 
+@pytest.mark.release
 @linux_only("only it lists the listeners of all programs")
 @needs_ipv6
 def test_a_server_on_ipv6_alone_is_named_unless_it_is_the_projects(real: RealCluster, port: int) -> None:
@@ -173,6 +176,7 @@ def test_the_clusters_own_listener_at_another_address_does_not_hide_the_holder(r
     assert f"(pid {holder.pid})" in said
 
 
+@pytest.mark.release
 def test_nothing_starts_beside_the_holder_of_a_port_that_db_binds_itself(real: RealCluster, port: int) -> None:
     project = PROJECT.format(port=port).replace(f'sleep 300, ports: ["{port}:auto"]', f"sleep 300, ports: [{port}]")
     (real.directory / "compose.yaml").write_text(project)

@@ -89,6 +89,7 @@ class Nats:
         return b64decode(reply["message"]["data"]).decode()
 
 
+@pytest.mark.release
 def test_jetstream_starts_and_keeps_its_messages_through_faults_and_replacements(cluster: RealCluster) -> None:
     need(("nats-server",))
     nats = Nats()

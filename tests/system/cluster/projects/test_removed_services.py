@@ -27,6 +27,7 @@ def running(cluster: RealCluster) -> list[str]:
     return sorted(cluster.run("ps", "--services").stdout.split())
 
 
+@pytest.mark.release
 def test_a_renamed_service_takes_over_the_port_and_the_old_one_returns_with_the_old_file(cluster: RealCluster) -> None:
     port, begun = free_port(), cluster.directory / "begun"
     write_project(cluster, old=service("old", ports=[f"{port}:auto"]))
@@ -51,6 +52,7 @@ def test_a_renamed_service_takes_over_the_port_and_the_old_one_returns_with_the_
     assert f":{port}" in cluster.run("service", "ls", "--filter", "name=old").stdout
 
 
+@pytest.mark.release
 def test_a_service_takes_another_services_port_only_once_that_is_stopped(cluster: RealCluster) -> None:
     ports = [f"{free_port()}:auto"]
     write_project(cluster, **{name: service(name, ports=ports, profiles=[name]) for name in ("mysql", "mariadb")})
@@ -64,6 +66,7 @@ def test_a_service_takes_another_services_port_only_once_that_is_stopped(cluster
     assert running(cluster) == ["mysql"]
 
 
+@pytest.mark.release
 def test_a_service_that_has_left_the_file_is_stopped_after_a_crash_too(cluster: RealCluster) -> None:
     ports = [f"{free_port()}:auto"]
     write_project(cluster, old=service("old", ports=ports))

@@ -74,6 +74,7 @@ def test_run_fails_if_a_required_dependency_fails(cluster: RealCluster) -> None:
     assert cluster.run("run", "web", "echo", "ran").stdout == "ran\n"
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_after_down_only_the_selected_services_and_their_dependencies_start(cluster: RealCluster) -> None:
     write_project(cluster)

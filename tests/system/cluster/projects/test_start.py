@@ -91,6 +91,7 @@ def test_cancelling_an_asyncio_task_removes_the_cluster(project: RealCluster, fi
     asyncio.run(cancel())
 
 
+@pytest.mark.release
 @slow
 @pytest.mark.parametrize("library", ["trio", "asyncio"])
 def test_an_async_block_adds_the_output_to_an_exception_and_cannot_wait_for_its_own_port(
@@ -190,6 +191,7 @@ def test_the_next_start_removes_a_cluster_whose_owner_was_killed_too(project: Re
         assert not any(map(is_alive, running))
 
 
+@pytest.mark.release
 @slow
 @pytest.mark.parametrize(
     ("file", "timeout_s", "message"),
@@ -276,6 +278,7 @@ def test_two_pytest_workers_run_beside_the_development_cluster(project: RealClus
     assert project.running("web") == tasks
 
 
+@pytest.mark.release
 @slow
 def test_wait_healthy_follows_faults_on_services_and_tasks(project: RealCluster) -> None:
     def pid() -> int:
@@ -393,6 +396,7 @@ def test_containers_take_no_volume_or_name_of_the_project(project: RealCluster) 
         assert "shop_data" in objects()
 
 
+@pytest.mark.release
 @slow
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_build_runs_the_current_source_and_the_default_the_existing_image(project: RealCluster) -> None:

@@ -62,6 +62,7 @@ def refusals(cluster: RealCluster) -> list[str]:
     return [line for line in (cluster.data / "host.log").read_text().splitlines() if " refused a" in line]
 
 
+@pytest.mark.release
 def test_a_process_of_a_test_is_refused_and_other_callers_are_served(cluster: RealCluster, port: int) -> None:
     cluster.run("up", "-d")
     with pytest.raises(StartFailed, match=f"uses port {port} is refused"), swarmtui.start(profiles=["seed"]):
@@ -180,6 +181,7 @@ def test_beside_a_procfile_the_fixture_warns_and_fails_only_on_a_connection(clus
     assert f"OldPortWarning: web has a new port instead of {port}" in run.output
 
 
+@pytest.mark.release
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 @pytest.mark.parametrize("is_on_host", [True, False], ids=["host network", "shared network"])
 def test_a_container_of_a_test_is_refused(cluster: RealCluster, port: int, engine: OwnEngine, is_on_host: bool) -> None:
@@ -221,6 +223,7 @@ def test_start_warns_about_another_listener_and_can_be_made_to_fail(port: int) -
                 pytest.fail("it started")
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("other", ["project", "state directory"])
 def test_start_warns_about_a_cluster_that_would_not_refuse_it(
     cluster: RealCluster,

@@ -82,6 +82,7 @@ def test_a_stopping_host_announces_a_limit_that_covers_the_grace_periods_of_a_ch
         assert_succeeds(down)
 
 
+@pytest.mark.release
 def test_run_waits_while_an_earlier_run_stops_the_cluster_and_then_starts_it_again(shop: RealCluster) -> None:
     with in_background(shop, "run", "web", "--", "true") as first:
         wait_for((shop.directory / "stopping").exists, "the stop signal")

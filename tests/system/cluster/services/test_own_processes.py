@@ -47,6 +47,7 @@ def test_top_and_stats_count_a_daemon_for_its_own_task(cluster: RealCluster) -> 
     assert {row["Name"]: row["PIDs"] for row in rows} == {"db.1": "2", "web.1": "1"}
 
 
+@pytest.mark.release
 def test_a_running_task_whose_port_another_program_holds_gets_a_warning(cluster: RealCluster) -> None:
     """A server such as gunicorn retries for seconds, so it counts as healthy while the other program answers."""
     taken, own = free_port(), free_port()

@@ -64,6 +64,7 @@ services:
 """
 
 
+@pytest.mark.release
 @needs_engine
 def test_in_each_stack_short_names_lead_to_its_own_services(cluster: RealCluster):
     with own_engine() as engine:

@@ -70,6 +70,7 @@ def test_the_journals_let_a_later_console_go_back_to_a_failure(cluster: RealClus
     assert travel.hold().snapshot.node(old).condition is NodeCondition.CANDIDATE
 
 
+@pytest.mark.release
 @pytest.mark.slow
 @pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGHUP, signal.SIGKILL])
 def test_a_recording_is_replayed_without_its_cluster(cluster: RealCluster, ending: int) -> None:

@@ -200,7 +200,7 @@ def test_healing_too_early_stops_the_lesson_and_it_can_be_restarted(cluster):
     with student_of(cluster, "partition") as student:
         student.read_until("in n1's row only")
         student.terminal.type(":offer n1 colour pink\r", "not acknowledged", "pink at n1: pending")
-        student.sees("put colour = pink")
+        student.sees(r"n1 .*] \(\d+\) \(\d+\)")
         student.terminal.type("H", "the timers are stopped: + starts them")
         student.terminal.type(PAGE_DOWN, "The cluster has changed", "partition n1", "waiting for you")
         student.terminal.type(PAGE_DOWN, "starting a cluster")
