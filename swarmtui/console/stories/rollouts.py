@@ -137,7 +137,7 @@ def _beginnings(events: Sequence[Event]) -> list[Event]:
     """Return the changes of a service with which an update, a rollback or a restart began. A scale begins none.
 
     A restart has no state, so only its first replaced task shows it. A rollback that finds the old tasks still
-    running is completed at once.
+    running is completed at once, even in the middle of another rollback.
     """
     beginnings = []
     change = None
@@ -147,6 +147,8 @@ def _beginnings(events: Sequence[Event]) -> list[Event]:
         state = new_update_state(event)
         if is_spec_change(event):
             change = event
+            if (record := RecordChange.from_event(event)) and record.changes:
+                is_rolling_back = False
         elif state is not None or (TaskUpdate.from_event(event) and not is_under_way):
             is_new = state is None or state.is_under_way or (state.is_rollback and not is_rolling_back)
             if change is not None and is_new:

@@ -78,3 +78,19 @@ async def test_the_tasks_of_a_later_service_with_the_same_name_are_left_out(worl
         before = [step.text for step in entry_replay(index, console.reports).story.steps]
         await console.run(f"service create -d --name web --replicas 4 -- {CRASHES}", 30)
         assert [step.text for step in entry_replay(index, console.reports).story.steps] == before
+
+
+@pytest.mark.parametrize(
+    ("line", "ending"),
+    [("service rollback -d web", "took over before this one had finished"), ("service scale -d web=1", "old version")],
+    ids=["undone", "scaled"],
+)
+@simulated
+async def test_a_rollback_that_is_undone_at_once_is_not_told_as_completed(world: World, line, ending):
+    async with story_console(world, managers=1) as console:
+        await console.run("service update -d --update-order start-first --rollback-order start-first web", 0.1)
+        await console.run("service update -d --env-add V=2 --update-parallelism 0 web", 7)
+        assert await console.run("service rollback -d web", 0.1)
+        index = max(event.index for event in console.reports.events if is_spec_change(event))
+        await console.run(line, 10)
+        assert entry_replay(index, console.reports).story.steps[-1].text.endswith(ending)
