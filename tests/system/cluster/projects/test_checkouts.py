@@ -207,6 +207,8 @@ def test_a_process_with_an_address_in_its_code_is_refused_beside_another_checkou
     assert not second.data.exists()
     second.run("run", "--no-deps", "worker", "true")
     second.run("up", "-d", "--scale", "db=0")
+    (second.directory / ".env").write_text(f"PORT={free_port()}\n")
+    second.run("up", "-d", "--scale", "db=1")
 
 
 def test_only_a_checkout_of_the_same_repository_is_turned_away(checkout: Worktree, port: int) -> None:

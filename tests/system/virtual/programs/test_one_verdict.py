@@ -268,6 +268,42 @@ async def test_a_local_deploy_waits_unless_it_is_detached(world):
 # ---- what must not disturb a working program ----
 
 
+@simulated
+async def test_services_that_only_resemble_a_broken_server_work(world):
+    Servers(world)
+    compose(
+        world,
+        debugged=SERVER | {"ports": ["5678:5678", f"{PORT}:{PORT}"]},
+        statsd={"ports": ["8125:8125/udp"]},
+        web={"command": "true"},
+        seed={"command": "sh -c 'true $$DB_PORT'"},
+        unused={"ports": ["6000:6000"], "deploy": {"replicas": 0}},
+        caller={"depends_on": ["debugged", "statsd", "seed", "unused"]},
+    )
+    await world.must("up --wait")
+    assert await python_verdict(world) == ""
+
+
+@pytest.mark.parametrize(
+    "lines", [["stop web"], ["scale db=0"], ["kill --yes --for 3s db"], ["stop db", "up -d --no-deps web"]], ids=str
+)
+@simulated
+async def test_a_service_that_is_away_on_purpose_or_for_a_while_fails_no_wait(world, lines):
+    compose(world, db={}, web={"depends_on": ["db"]})
+    for line in ("up -d", *lines):
+        await world.must(line)
+    assert await python_verdict(world, timeout_s=10) == ""
+
+
+@simulated
+async def test_a_host_in_dot_env_refuses_only_a_process_that_depends_on_it_and_keeps_it(world):
+    world.write(".env", "DB_HOST=db")
+    compose(world, db={}, web={"depends_on": ["db"]})
+    assert "DB_HOST names db without a port" in await world.must_fail("up -d")
+    compose(world, db={}, web={"depends_on": ["db"], "environment": {"DB_HOST": "localhost"}}, worker={})
+    await world.must("up -d")
+
+
 @pytest.mark.parametrize(("labels", "is_replaced"), [({}, False), ({"swarmtui.compose": "false"}, True)])
 @simulated
 async def test_a_failing_check_ends_a_process_only_under_swarms_rules(world, labels, is_replaced):
