@@ -96,12 +96,10 @@ class ClusterFile:
     inactive_services: tuple[str, ...] = ()  # defined but not selected, such as those of an inactive profile
     disabled_services: tuple[str, ...] = ()  # those of them whose profiles are inactive
     jobs: Mapping[str, Job] = frozendict()  # the services, also inactive ones, that the file has under `jobs`
-    job_errors: Mapping[str, str] = (
-        frozendict()
-    )  # why a manual job cannot run, by its name; its spec is then incomplete
-    env_file_errors: Mapping[str, str] = (
-        frozendict()
-    )  # the missing `env_file` of each service whose spec lacks its variables
+    # Why a manual job cannot run, by its name; its spec is then incomplete.
+    job_errors: Mapping[str, str] = frozendict()
+    # The missing `env_file` of each service whose spec lacks its variables.
+    env_file_errors: Mapping[str, str] = frozendict()
     builds: Mapping[str, Build] = frozendict()  # images to build, by service
     default_platform: str = ""  # DOCKER_DEFAULT_PLATFORM, which the services' specs already include
     ignores_orphans: bool = False  # whether COMPOSE_IGNORE_ORPHANS turns off the warning about them

@@ -36,11 +36,6 @@ RECEIVE_BYTES = 256 * 1024
 FDS_PER_REQUEST_MAX = 2  # descriptors passed with one request
 
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:  # Importing typing would double the launcher's start-up time.
-    pass
-
-
 class BadRequest(Exception):
     """An invalid request. The error message is sent back to the node."""
 
