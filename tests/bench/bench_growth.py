@@ -4,6 +4,7 @@ Each figure is the median of three runs. With `--command PATH`, it measures the 
 """
 
 import argparse
+import json
 import os
 import signal
 import statistics
@@ -92,6 +93,30 @@ def status_wait(real: RealCluster) -> Iterator[str]:
         yield f"{count} services: {statistics.median(costs):.2f} s"
 
 
+def sealed(real: RealCluster) -> Iterator[str]:
+    """The CPU time of an unchanged `up -d`, and of one that changes a variable in each service. Each has ten."""
+
+    def write(count: int, version: int) -> None:
+        variables = {f"PASSWORD_{number}": f"secret-{number}-{version}" for number in range(10)}
+        service = {"command": "sleep 3600", "environment": variables, "stop_signal": "SIGKILL"}
+        services = {f"web{number}": service for number in range(count)}
+        (real.directory / "compose.yaml").write_text(json.dumps({"services": services}))
+
+    for count in (20, 200):
+        write(count, 0)
+        real.run("up", "-d", timeout_s=LIMIT_S)
+        yield f"{count} services, unchanged: {median_cost(real, 'up', '-d')}"
+        ours = [process for process in real.everything() if process.name() != "sleep"]
+        costs = []
+        for version in range(1, RUNS + 1):
+            write(count, version)
+            before = cpu_s(ours)
+            command_s = measure(real, "up", "-d").cpu_s
+            costs.append((command_s, cpu_s(ours) - before))
+        command_s, cluster_s = map(statistics.median, zip(*costs, strict=True))
+        yield f"{count} services, changed: {command_s:.2f} s in the command, {cluster_s:.2f} s in the cluster"
+
+
 def large_values(real: RealCluster) -> Iterator[str]:
     """`kv ls` of 200 values of 1 MiB."""
     real.up(managers=1)
@@ -162,7 +187,7 @@ def includes(real: RealCluster) -> Iterator[str]:
 
 
 CASES: dict[str, Callable[[RealCluster], Iterator[str]]] = {
-    case.__name__: case for case in (status_wait, large_values, many_keys, watch, misspelt, includes)
+    case.__name__: case for case in (status_wait, sealed, large_values, many_keys, watch, misspelt, includes)
 }
 
 

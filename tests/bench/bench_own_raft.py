@@ -4,13 +4,20 @@ Each mistake is searched for in the stage that must find it, without the stages 
 """
 
 import argparse
+import os
 import statistics
+import subprocess
+import sys
+import tempfile
 import time
 from collections.abc import Sequence
+from pathlib import Path
 
 from swarmtui.lab.student.runs import Outcome
 from tests.lab.student.mistakes import MISTAKES, edited_solution, stage_of
 from tests.lab.student.programs import examine, search
+
+CLASS_RUNS = 3
 
 
 def summary(values: Sequence[float], digits: int) -> str:
@@ -52,10 +59,34 @@ def measure_solution(seed: int) -> None:
     )
 
 
+def measure_class(count: int) -> None:
+    """Run the command itself on this many files, each with another mistake."""
+    seconds = []
+    with tempfile.TemporaryDirectory() as directory:
+        files = [Path(directory, f"student{number}.py") for number in range(count)]
+        for file, edits in zip(files, MISTAKES.values(), strict=False):
+            file.write_text(edited_solution(edits))
+        command = [sys.executable, "-m", "swarmtui", "lab", "test", "--format", "json", *files]
+        for _ in range(CLASS_RUNS):
+            before = os.times()
+            done = subprocess.run(command, capture_output=True, check=False)
+            after = os.times()
+            assert (done.returncode, len(done.stdout.splitlines())) == (1, count), done.stderr
+            cpu_s = after.children_user + after.children_system - before.children_user - before.children_system
+            seconds.append((after.elapsed - before.elapsed, cpu_s))
+    wall_s, cpu_s = map(statistics.median, zip(*seconds, strict=True))
+    print(f"lab test of {count} files: {wall_s:.1f} s, with {cpu_s:.1f} s of CPU time", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seeds", type=int, default=10)
+    parser.add_argument("--files", type=int, nargs="+", metavar="COUNT", help="time only the tests of several files")
     options = parser.parse_args()
+    if options.files:
+        for count in options.files:
+            measure_class(count)
+        return
     measure_searches(range(1, options.seeds + 1))
     measure_reports(seed=1)
     measure_solution(seed=1)

@@ -13,7 +13,7 @@ import tarfile
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -76,8 +76,9 @@ def busybox_archive() -> bytes:
 class OwnEngine:
     """A private `dockerd`. `address` is its DOCKER_HOST."""
 
-    def __init__(self, directory: Path, proxy: str, *, in_vm: bool) -> None:
+    def __init__(self, directory: Path, proxy: str, *, in_vm: bool, flags: Sequence[str] = ()) -> None:
         self.directory, self._proxy = directory, proxy
+        self._flags = flags
         self.socket = directory / "d.sock"
         self._vm = VmProxy(self.socket) if in_vm else None
         self._enter = self._vm.enter if self._vm else ()
@@ -109,6 +110,7 @@ class OwnEngine:
             # If the machine runs a containerd, this engine uses it too, and must not see the images of another.
             *(*storage_flags(), "--containerd-namespace", self._bridge),
             *("--default-address-pool", f"base={self._addresses}.128/25,size=28"),
+            *self._flags,
         ]
         with open(self.directory / "log", "ab") as log:
             self._process = subprocess.Popen(command, stdout=log, stderr=log, env={**os.environ, **own})
@@ -185,14 +187,13 @@ class _RefusingProxy(http.server.BaseHTTPRequestHandler):
 
 
 @contextmanager
-def own_engine(*, in_vm: bool = False) -> Iterator[OwnEngine]:
+def own_engine(*, in_vm: bool = False, flags: Sequence[str] = ()) -> Iterator[OwnEngine]:
     """Run an engine that has `IMAGE`. Its directory has a short path, because socket paths are limited in length."""
     refuser = WebServer(("127.0.0.1", 0), _RefusingProxy)
     threading.Thread(target=refuser.serve_forever, daemon=True).start()
     directory = Path(tempfile.mkdtemp(prefix="engine-", dir="/var/tmp"))
-    engine = OwnEngine(
-        directory, f"http://127.0.0.1:{refuser.server_address[1]}", in_vm=in_vm or VM_VARIABLE in os.environ
-    )
+    proxy = f"http://127.0.0.1:{refuser.server_address[1]}"
+    engine = OwnEngine(directory, proxy, in_vm=in_vm or VM_VARIABLE in os.environ, flags=flags)
     engine.make_bridge()
     try:
         engine.start()
