@@ -1,11 +1,13 @@
-"""`up` on a machine that starts nodes slowly, as a small one does with a hundred of them."""
+"""`up` on a slow machine, as a small one is with a hundred nodes or services."""
 
 import math
 
 import pytest
 import trio
 
+from swarmtui.client.cluster import Cluster
 from swarmtui.host.node_control import NodeControl
+from swarmtui.objects.records import Service
 from tests.system.virtual.machine import VirtualHost
 from tests.system.virtual.world import World, simulated
 
@@ -48,3 +50,26 @@ async def test_up_does_not_wait_for_a_busy_host_to_start_running_nodes(world: Wo
     delay_workers(monkeypatch, n2=1, n3=1, n4=1, n5=1)
     await world.must(UP)
     assert len(world.nodes) == 5
+
+
+@simulated
+async def test_the_time_limit_never_leaves_a_file_half_applied(world: World, monkeypatch: pytest.MonkeyPatch):
+    world.write("compose.yaml", "services: {api: {command: sleep 1000}}")
+    await world.must("up -d")
+    transact = Cluster.transact
+
+    async def transact_late(cluster, *arguments, **options):
+        await trio.sleep(6)
+        return await transact(cluster, *arguments, **options)
+
+    monkeypatch.setattr(Cluster, "transact", transact_late)
+    world.write("compose.yaml", "services: {api: {command: sleep infinity}, web: {command: sleep infinity}}")
+    await world.must("up -d --wait-timeout 4s")
+    assert sorted(task.service for task in world.running()) == ["api", "web"]
+
+
+@simulated
+async def test_services_without_ports_are_written_in_one_transaction(world: World):
+    world.write("compose.yaml", "services: {api: {command: sleep infinity}, web: {command: sleep infinity}}")
+    await world.must("up -d")
+    assert len({service.created_at for service in world.store.all(Service)}) == 1
