@@ -20,7 +20,6 @@ from swarmtui.health.faults import faults_of_poll
 from swarmtui.health.managers.assessment import Quorum as Quorum  # the public classes are re-exported
 from swarmtui.health.managers.assessment import QuorumAssessment, assess_quorum
 from swarmtui.health.managers.partitions import Cuts, cut_pairs, sorted_pairs
-from swarmtui.health.ports.troubles import port_trouble_text
 from swarmtui.health.status import ClusterStatus as ClusterStatus
 from swarmtui.health.status import NodeStatus as NodeStatus
 from swarmtui.health.status import ServiceStatus as ServiceStatus
@@ -32,6 +31,7 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.host_calls import TASK_POLL_WAIT_S, HostReport, NodePower, Power
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
+lazy from swarmtui.health.ports.troubles import port_trouble_text
 
 if TYPE_CHECKING:  # the import is slow (TLS), and commands on a Docker swarm do not need it
     from swarmtui.client.routing.connections import NodeConnections

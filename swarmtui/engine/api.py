@@ -73,7 +73,11 @@ class Engine:
         return int(newest) if newest.isdecimal() else 0
 
     async def is_podman(self) -> bool:
-        return _is_podman(await self.version())
+        return _is_podman(await self._known_version())
+
+    async def _known_version(self) -> Json:
+        """Ask only once, because Docker runs three programs for each answer."""
+        return self._last_version or await self.version()
 
     # --------------------------------------------------------------------------------------------------------- images
 
@@ -170,7 +174,7 @@ class Engine:
     @asynccontextmanager
     async def begin_wait(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
         """Start waiting for a container. Yield a function that returns its exit code, even after its removal."""
-        version = self._last_version or await self.version()  # Asking again would delay the news of a quick exit.
+        version = await self._known_version()
         begin = self._begin_podman_wait if _spins_on_wait(version) else self._begin_docker_wait
         async with begin(id) as exit_code:
             yield exit_code

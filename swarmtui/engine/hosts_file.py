@@ -20,6 +20,7 @@ from swarmtui.platforms.selinux import label_for_containers
 
 BRIDGE_NAME = "bridge"
 NAMES_NAME = "process-names"
+NO_GATEWAYS = "none"
 HOST_TIMEOUT_S = 2.0  # how long a container's start waits for the host to listen on a new bridge
 HOST_POLL_INTERVAL_S = 0.02
 UPDATE_INTERVAL_S = 0.5
@@ -53,6 +54,16 @@ async def wait_for_bridge_listener(directory: Path, gateway: str, stack: str) ->
     with trio.move_on_after(HOST_TIMEOUT_S), contextlib.suppress(OSError):
         while not _is_forwarding_ready(_read_names_file(directory, stack), gateway):  # noqa: ASYNC110  (polls a file)
             await trio.sleep(HOST_POLL_INTERVAL_S)
+
+
+def format_names(gateways: Sequence[str], names: Sequence[str], *, has_containers: bool) -> str:
+    """Return the text of a stack's names file. `has_containers` says whether the host knows a service on a bridge.
+
+    An empty file makes a container wait. It need not if the host knows its service, and no process to forward to.
+    """
+    if gateways:
+        return " ".join((",".join(gateways), *names))
+    return NO_GATEWAYS if has_containers and not names else ""
 
 
 def _is_forwarding_ready(file_words: list[bytes], gateway: str) -> bool:

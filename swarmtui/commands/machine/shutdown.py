@@ -10,7 +10,6 @@ import trio
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note, Output, cluster_line
-from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.progress.forced_kills import warning_of_kills
 from swarmtui.commands.progress.stopping import DownProgress
 from swarmtui.datadir.host_info import running_host
@@ -21,6 +20,7 @@ from swarmtui.engine.leftovers import node_engines
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.version import OLDER, compare_versions
+lazy from swarmtui.commands.machine.last_run import read_run, save_run
 lazy from swarmtui.engine.adopted_volumes import adopt_volumes
 lazy from swarmtui.engine.api import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused
 

@@ -18,7 +18,7 @@ from typing import NamedTuple
 import trio
 
 from swarmtui.datadir.markers.moved_ports import UnreadablePortTable, read_port_table
-from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, read_bridges, stack_file_path
+from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, format_names, read_bridges, stack_file_path
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.network.proxy import FaultProxy, ProxiedConnection
 from swarmtui.host.network.relay import BROKEN
@@ -176,14 +176,14 @@ class BridgePorts:
                 (listener,) = await trio.open_tcp_listeners(key.called_port, host=str(key.bridge.ip))
                 self._open[key] = trio.CancelScope()
                 nursery.start_soon(self._serve, listener, self._open[key], nursery, key)
-        for stack in stacks:
-            services = _process_services(view, stack)
-            names = sorted(name for service in services for name in service_aliases(stack, service.name))
-            gateways = ",".join(str(bridge.ip) for bridge in bridges.get(stack, ()))
-            self._write_names(stack, " ".join((gateways, *names)) if gateways else "")
         stacks_needing_bridge = {
             _stack_of_service(service) for service in view.services.values() if _needs_bridge(service)
         }
+        for stack in stacks:
+            services = _process_services(view, stack)
+            names = sorted(name for service in services for name in service_aliases(stack, service.name))
+            gateways = [str(bridge.ip) for bridge in bridges.get(stack, ())]
+            self._write_names(stack, format_names(gateways, names, has_containers=stack in stacks_needing_bridge))
         is_awaited = stacks_needing_bridge - bridges.keys() or any(port not in listening for _, _, port in ports)
         # Keep polling even when nothing is awaited: `swarmtui run` may create a bridge at any time.
         return FAST_POLL_INTERVAL_S if is_awaited else POLL_INTERVAL_S

@@ -9,7 +9,7 @@ import pytest
 import trio
 
 from swarmtui.datadir.markers.moved_ports import write_port_table
-from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile
+from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile, format_names, wait_for_bridge_listener
 from swarmtui.engine.virtual_machine import local_bridge_address
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
@@ -95,6 +95,24 @@ def test_a_gateway_address_counts_as_a_bridge_only_on_the_networks_interface(
     monkeypatch.setattr(psutil, "net_if_addrs", lambda: {interface: [SimpleNamespace(address="172.18.0.1")]})
     config = [{"Subnet": "fd00::/64"}, {"Subnet": "172.18.0.0/16", "Gateway": "172.18.0.1"}]
     assert local_bridge_address({"Id": "0123456789abcdef", "IPAM": {"Config": config}}) == bridge
+
+
+@pytest.mark.parametrize(
+    ("gateways", "names", "has_containers", "waits"),
+    [
+        ([], [], False, True),
+        ([], [], True, False),
+        ([], ["web"], True, True),
+        (["10.9.9.1"], ["web"], True, True),
+        (["10.9.9.1", BRIDGE], ["web"], True, False),
+    ],
+)
+async def test_a_container_waits_for_the_host_unless_there_is_no_process_to_reach(
+    tmp_path, autojump_clock, gateways, names, has_containers, waits
+):
+    (tmp_path / NAMES_NAME).write_text(format_names(gateways, names, has_containers=has_containers))
+    await wait_for_bridge_listener(tmp_path, BRIDGE, "")
+    assert (trio.current_time() > 0) == waits
 
 
 def test_the_hosts_file_is_updated_in_place_and_keeps_the_containers_lines(tmp_path: Path) -> None:
