@@ -154,9 +154,7 @@ class PortGuard:
         self._root = temporary_root()
         self._watchers_root = watchers_root()
         self._recent_pids: list[int] = []  # the pids of the latest callers, which are searched first
-        self._is_unrelated: dict[
-            Path, bool
-        ] = {}  # for the `.swarmtui/` of each other project that has one of our ports
+        self._is_unrelated: dict[Path, bool] = {}  # for the `.swarmtui/` of each project that has one of our ports
         self._reported_at: dict[tuple[int, str], float] = {}
 
     async def admits(self, client: trio.SocketStream, port: int, *, is_from_container: bool = False) -> bool:

@@ -211,7 +211,7 @@ class ByteRelay:
     async def _receive(self, stream: trio.SocketStream) -> bytes | None:
         """Return the next data, which is empty for an end-of-file, or None for a reset."""
         try:
-            data = await stream.receive_some(CHUNK_BYTES)
+            data = await _read_some(stream)
         except BROKEN:
             return None
         if not data and stream in self._reset_streams:
@@ -226,7 +226,7 @@ class ByteRelay:
             if data:
                 await _write_all(stream, data)
             else:
-                await stream.send_eof()
+                stream.socket.shutdown(socket.SHUT_WR)
         except ConnectionResetError, TimeoutError:  # after a real end-of-file, the error is a broken pipe instead
             self._reset_streams.add(stream)
             self._begin_reset(stream, nursery)
@@ -282,6 +282,16 @@ class ByteRelay:
             direction.queue.popleft()
             direction.queued_bytes -= len(chunk.data) + CHUNK_OVERHEAD_BYTES
             self._changed.notify()
+
+
+async def _read_some(stream: trio.SocketStream) -> bytes:
+    """Unlike `receive_some`, this yields only if it must wait. The copier or a full queue soon ends a run of reads."""
+    await trio.lowlevel.checkpoint_if_cancelled()
+    while True:
+        try:
+            return os.read(stream.socket.fileno(), CHUNK_BYTES)
+        except BlockingIOError:
+            await trio.lowlevel.wait_readable(stream.socket)
 
 
 async def _write_all(stream: trio.SocketStream, data: bytes) -> None:

@@ -268,7 +268,7 @@ class PortForwarder:
             else:
                 if backend is not None:
                     attempt = _Attempt.ACCEPTED
-                    async with backend:
+                    with backend.socket:
                         await self._relay(target, connection, backend, partial(self._reach, target, published, visit))
             finally:
                 self._forwarded[key].remove(scope)
