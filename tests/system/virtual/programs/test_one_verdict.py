@@ -161,8 +161,9 @@ async def test_a_task_that_has_not_come_up_is_tried_again_after_each_failed_verd
     await world.run("up -d --wait-timeout 15")
     await world.must_fail("up --wait --wait-timeout 15")
     assert len(world.tasks) == 1  # no verdict had failed on it, so it may have been starting
-    await world.must_fail("up --wait --wait-timeout 15")
-    assert len(world.tasks) == 2
+    second = await world.run("up --wait --wait-timeout 15")
+    assert (second.code, len(world.tasks)) == (1, 2)
+    assert "if it is only slow, raise --wait-timeout" in second.out
     reloader.has_package = True
     edits.broken.clear()
     await world.must("up --wait")
