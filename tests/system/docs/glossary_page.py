@@ -26,7 +26,7 @@ MANUAL_WORDS = {
     "ready node": "one whose heartbeats reach the leader; `node ls` shows it as `Ready`",
     "`Ready` in `ps`": "Docker's name for [the state](scheduling.md#task-states) of a task that is prepared, "
     "but has not started yet",
-    "server": "a service that is [expected to listen](port-checks.md#terms) on a port",
+    "server": "a service that is [expected to listen](health.md#whether-it-works-now) on a port",
     "problem": "something that keeps the cluster from being healthy; each has a [status word](health.md#status-words)",
     "note": "a report of something that may be harmless, such as a [closed or unreachable port](port-checks.md) or, "
     "on a Docker swarm, [the state of a task](real-swarm.md#notes-on-tasks) or of an update",
