@@ -41,15 +41,16 @@ WAITING = (
     "system/sequences",
     "system/machines",
     "system/promises",
-    "host",
-    "console",
-    "agent",
-    "commands",
-    "cli",
+    "docker_swarm",
+    "system/connections",
+    "system/docs",
     "system/cluster",
+    "host",
+    "agent",
+    "cli",
     "client",
 )
-COMPUTING = ("system/virtual", "sim", "manager", "system/fuzz", "store", "objects")
+COMPUTING = ("system/virtual", "lessons", "lab", "console", "sim", "manager", "system/fuzz", "store", "objects")
 LONGEST_IN_RELEASE = (
     "docker_swarm/test_real_quorum.py",
     "docker_swarm/advice",

@@ -115,10 +115,14 @@ class OwnEngine:
         with open(self.directory / "log", "ab") as log:
             self._process = subprocess.Popen(command, stdout=log, stderr=log, env={**os.environ, **own})
         deadline = time.monotonic() + START_TIMEOUT_S
-        while self.docker("version", check=False).returncode:
+        while not self._has_finished_starting():
             assert self._process.poll() is None, (self.directory / "log").read_text()[-3000:]
             assert time.monotonic() < deadline, "the engine does not answer"
             time.sleep(0.05)
+
+    def _has_finished_starting(self) -> bool:
+        """Each run of the docker command costs CPU time, so none is made before the socket exists."""
+        return self.socket.exists() and self.docker("version", check=False).returncode == 0
 
     def stop(self) -> None:
         """Stop the engine gracefully, which also stops its containers."""
