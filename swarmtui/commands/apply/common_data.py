@@ -7,6 +7,7 @@ from swarmtui.agent.containers.shared_directories import is_shared_directory, re
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.volumes import volume_variable, writable_volumes
 from swarmtui.commands.apply.inputs import SecondWriter
+from swarmtui.commands.apply.possible_writers import newly_common
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.interactive.one_off import Project
 from swarmtui.commands.resources.declared_volumes import ask_engine
@@ -27,23 +28,19 @@ async def find_common_data(
     is data that the files allow to be `shared`.
     """
     new = service.task_template
+    new_volumes = _process_volumes(new)
     allowed_keys = set(map(volume_variable, shared.allowed))
-    old_volume_keys = _process_volumes(old).keys() - _process_volumes(present).keys() - allowed_keys
-    second_writers = [
-        SecondWriter(service.name, "volume", name, is_database=True)
-        for key, name in _process_volumes(new).items()
-        if key in old_volume_keys
-    ]
+    keys = newly_common(_process_volumes(old), new_volumes, _process_volumes(present), allowed_keys)
+    second_writers = [SecondWriter(service.name, "volume", new_volumes[key], is_database=True) for key in keys]
 
     cluster = context.cluster
     env = Project(cluster.directory.parent, "", cluster.manifest, {}).task_environment(context.place.environment)
     old_mounts = _written_mounts(old, env)
-    present_mounts = _written_mounts(present, env)
-    for place, mount in _written_mounts(new, env).items():
-        if place not in old_mounts or place in present_mounts or place in shared.allowed:
-            continue
+    new_mounts = _written_mounts(new, env)
+    for place in newly_common(old_mounts, new_mounts, _written_mounts(present, env), shared.allowed):
         if isinstance(place, Path) and is_shared_directory(env, shared, place):
             continue
+        mount = new_mounts[place]
         writers = [(old.container_spec.image, old_mounts[place].target), (new.container_spec.image, mount.target)]
         kind = "directory" if isinstance(place, Path) else "volume"
         is_database = await _holds_database(context, env, mount, writers)

@@ -1,5 +1,7 @@
 """Decides which orphans and old tasks may still write to data, so that `orphan_writers` checks them. It does no I/O."""
 
+from collections.abc import Container, Iterable
+
 from swarmtui.commands.apply.file_specs import find_orphans
 from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.objects.counting import down_nodes
@@ -33,6 +35,13 @@ def may_write(service: Service, tables: TableSnapshot) -> bool:
     live_tasks = (task for task in tables.tasks if task.service_id == service.id and not task.status.state.is_terminal)
     has_task = any(task.desired_state <= TaskState.RUNNING or task.node_id not in down_node_ids for task in live_tasks)
     return has_task or (bool(service.schedule) and not service.stopped)
+
+
+def newly_common[Place](
+    old: Container[Place], new: Iterable[Place], present: Container[Place], allowed: Container[Place]
+) -> list[Place]:
+    """Return the places of `new` that `old` writes to as well, unless the service does so now or is allowed to."""
+    return [place for place in new if place in old and place not in present and place not in allowed]
 
 
 def _orphans_by_id(file: ClusterFile, stack: str, tables: TableSnapshot) -> dict[str, Service]:

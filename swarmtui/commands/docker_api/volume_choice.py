@@ -43,7 +43,7 @@ class VolumeChoice(Struct, frozen=True):
 def choose_volume(
     mount: Mount, stack: str, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
 ) -> VolumeChoice:
-    """Decide on a named volume that is not marked as external. The arguments are those of `is_engines_volume`."""
+    """Decide on a named volume that is not marked as external. `is_engines_volume` explains the mounts."""
     is_new = mount not in old_mounts
     was_external = any(other.external and other.source == mount.source for other in old_mounts)
     if is_owned_by_stack(mount, stack) and not was_external:
@@ -52,6 +52,11 @@ def choose_volume(
         return VolumeChoice()
     if is_new and is_engines_volume(mount, old_mounts, all_mounts, in_engine):
         return VolumeChoice(is_external=True)
+    return _as_cluster_volume(mount, stack, in_engine, is_new=is_new)
+
+
+def _as_cluster_volume(mount: Mount, stack: str, in_engine: InEngine | None, *, is_new: bool) -> VolumeChoice:
+    """Give the cluster a volume that no stack owns, with a warning if the user may have meant the engine's."""
     if in_engine is None:
         warning = f"the engine did not answer, so {mount.source} is a volume of this cluster"
         return VolumeChoice(warning=warning if is_new else "")

@@ -5,7 +5,9 @@
 | CLUSTER   | deleted                        | deleted                            | saved                      |
 | COPY      | deleted                        | stays, since it is the original's  | only in the directory      |
 | DELETED   | deleted if it is the remainder | what it has left is deleted        | saved                      |
-| ABANDONED | not touched                    | the same                           | none                       |
+| ABANDONED | not touched                    | what it has left is deleted        | none                       |
+
+A cluster that is still ENDING never gets here, because `plan` refuses it.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -43,7 +45,7 @@ def plan_deletion(target: DownTarget, record: ClusterRecord, volumes: Sequence[V
         own_volumes = {volume: reason for volume, reason in kept_volumes.items() if volume.owner is Owner.THIS_CLUSTER}
     kept_record = _record_of_kept(record, own_volumes, target) if own_volumes else None
     # A remainder would be in the way when the user moves the other `.swarmtui/` back.
-    keeps_only_moved = all(reason is KeepReason.MOVED for reason in own_volumes.values())
+    needs_remainder = any(reason is not KeepReason.MOVED for reason in own_volumes.values())
     return Deletion(
         deleted_volumes=[volume for volume in volumes if volume not in kept_volumes],
         kept_volumes=kept_volumes,
@@ -52,7 +54,7 @@ def plan_deletion(target: DownTarget, record: ClusterRecord, volumes: Sequence[V
         removes_own_output=target is DownTarget.CLUSTER,
         forgets_cluster=target is not DownTarget.COPY,
         kept_record=kept_record,
-        remainder=None if keeps_only_moved else kept_record,
+        remainder=kept_record if needs_remainder else None,
     )
 
 

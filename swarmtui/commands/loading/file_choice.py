@@ -191,12 +191,14 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
     )
     texts = {path.name: text for path, text in selection.piped.items()}
     standard_input = texts.pop(PIPED_NAME, "")
-    files = KeptFiles(names, standard_input, is_from_run, is_named_by_run, texts)
+    read = KeptFiles(
+        names, piped_text=standard_input, is_from_run=is_from_run, is_named_by_run=is_named_by_run, pipe_texts=texts
+    )
     names_defaults = selection.is_named and selection.files == selection.defaults
-    files = files_to_keep(kept_files, files, is_new=is_new, for_run=options.for_run, names_defaults=names_defaults)
-    if files != kept_files:
+    to_keep = files_to_keep(kept_files, read, is_new=is_new, for_run=options.for_run, names_defaults=names_defaults)
+    if to_keep != kept_files:
         with suppress(OSError):  # `up` reports a directory that is not writable
-            set_given(project.directory, kept_files=files)
+            set_given(project.directory, kept_files=to_keep)
 
 
 def _note_dropped_files(

@@ -8,13 +8,8 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
 from swarmtui.commands.ports.problems import PortProblem, describe_dependents
 from swarmtui.commands.ports.start import Start
-from swarmtui.commands.ports.taken.by_cluster import (
-    other_cluster_advice,
-)
-from swarmtui.commands.ports.taken.other_checkouts import (
-    OtherCheckout,
-    SharedPort,
-)
+from swarmtui.commands.ports.taken.by_cluster import other_cluster_advice
+from swarmtui.commands.ports.taken.other_checkouts import OtherCheckout, SharedPort
 from swarmtui.commands.ports.taken.port import TakenPort
 from swarmtui.health.port_advice import add_variable_advice
 from swarmtui.inspection.port_holder import PortHolder
@@ -29,6 +24,14 @@ class Evidence(Struct, frozen=True):
     service: str
     problem: PortProblem
     may_lack_variables: bool = False  # a `.env` might have led the callers elsewhere
+
+
+def problems_to_report(found: Sequence[Evidence], env_file_problem: PortProblem | None) -> list[PortProblem]:
+    """A missing `.env` is reported in place of the problems that it may have caused."""
+    unrelated = [evidence.problem for evidence in found if not evidence.may_lack_variables]
+    if env_file_problem is not None and len(unrelated) < len(found):
+        return [env_file_problem, *unrelated]
+    return [evidence.problem for evidence in found]
 
 
 def judge_unmovable_port(start: Start, spec: ServiceSpec, port: int, holder: PortHolder) -> Evidence:
@@ -53,23 +56,23 @@ def judge_port_of_other_cluster(start: Start, taken: TakenPort) -> Evidence:
 
 
 def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, ServiceSpec]) -> Evidence:
-    """`services` are all of the project's."""
+    """`shared.service` has a setting that leads to another checkout. `services` are all of the project's."""
     declared = declared_ports(services.values()) | {change.old: change.service for change in start.tcp_changes}
-    name = declared.get(shared.port) or shared.holder.bound_by
+    server = declared.get(shared.port) or shared.holder.bound_by
     checkout = f"the other checkout in {shared.holder.checkout}"
     cause = f"{shared.setting} has a port of {checkout}, so {shared.service} would use that checkout's data"
     then_move = "" if start.moves_ports else f"; then {start.free_ports_advice}"
-    is_chosen_by_program = name in services and shared.port not in declared  # such a port does not move
-    own_ports = [port for port, service in declared.items() if service == name]
+    is_chosen_by_program = server in services and shared.port not in declared  # such a port does not move
+    own_ports = [port for port, service in declared.items() if service == server]
     if is_chosen_by_program and own_ports:
-        remedy = f"have {name} listen on $PORT, and put its port {own_ports[-1]} in {shared.setting}{then_move}"
+        remedy = f"have {server} listen on $PORT, and put its port {own_ports[-1]} in {shared.setting}{then_move}"
     elif is_chosen_by_program or shared.port in fixed_ports(services.values()):
-        remedy = f"in the ports of {name}, {auto_port_hint(PortConfig(shared.port))}{then_move}"
-    elif name in services and start.project.ports is None:
+        remedy = f"in the ports of {server}, {auto_port_hint(PortConfig(shared.port))}{then_move}"
+    elif server in services and not start.has_new_numbers:
         remedy = start.free_ports_advice
     else:
         remedy = f"change it, or use that server on purpose with: {start.options.run_without_dependencies}"
-    return Evidence(name, PortProblem(cause, remedy))
+    return Evidence(server, PortProblem(cause, remedy))
 
 
 def judge_bound_port(start: Start, taken: TakenPort, *, is_held_by_cluster: bool) -> Evidence:

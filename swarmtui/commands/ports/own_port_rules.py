@@ -34,19 +34,29 @@ def scaled_to_zero_after(before: Iterable[str], selected: Iterable[ServiceSpec],
 
 
 def choose_own_ports(facts: OwnPortFacts, options: UpOptions) -> OwnPorts:
-    zero_in_files = _without_replicas(facts.services)
     # What only a file has scaled to 0 is not remembered, because the file may change.
-    scaled_to_zero = (set(facts.scaled_to_zero) - zero_in_files) | _named_with_zero(options)
-    running = facts.earlier.ports if facts.is_running else ()
+    remembered_zero = (set(facts.scaled_to_zero) - _without_replicas(facts.services)) | _named_with_zero(options)
+    ports_in_use = facts.earlier.ports if facts.is_running else ()
     if facts.moved is None:
-        disabled = set(facts.disabled_names).difference(own.service for own in running)
-        ports = declared_ports(spec for spec in facts.services if spec.name not in zero_in_files | disabled)
-        served = set()
+        ports = _unmoved_ports(facts, ports_in_use)
     else:
-        ports = {change.old: change.service for change in facts.moved.tcp_changes}
-        served = {*facts.selected_names, *(own.service for own in running if own.is_served)}
-    own_ports = (OwnPort(port, name, name in served) for port, name in ports.items() if name not in scaled_to_zero)
-    return OwnPorts(tuple(own_ports), tuple(sorted(scaled_to_zero)))
+        ports = _moved_ports(facts.moved, facts.selected_names, ports_in_use)
+    own_ports = tuple(own for own in ports if own.service not in remembered_zero)
+    return OwnPorts(own_ports, tuple(sorted(remembered_zero)))
+
+
+def _unmoved_ports(facts: OwnPortFacts, ports_in_use: Iterable[OwnPort]) -> list[OwnPort]:
+    disabled = set(facts.disabled_names).difference(own.service for own in ports_in_use)
+    without_tasks = _without_replicas(facts.services) | disabled
+    ports = declared_ports(spec for spec in facts.services if spec.name not in without_tasks)
+    return [OwnPort(port, name, is_served=False) for port, name in ports.items()]
+
+
+def _moved_ports(moved: PortTable, selected_names: Iterable[str], ports_in_use: Iterable[OwnPort]) -> list[OwnPort]:
+    """Return the old numbers, at which a program that has missed the move would reach another server."""
+    served = {*selected_names, *(own.service for own in ports_in_use if own.is_served)}
+    ports = {change.old: change.service for change in moved.tcp_changes}
+    return [OwnPort(port, name, is_served=name in served) for port, name in ports.items()]
 
 
 def _without_replicas(services: Iterable[ServiceSpec]) -> set[str]:

@@ -19,6 +19,7 @@ from swarmtui.commands.ports.evidence import (
     judge_port_of_other_cluster,
     judge_setting,
     judge_unmovable_port,
+    problems_to_report,
 )
 from swarmtui.commands.ports.guarded import refuses_our_tasks
 from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
@@ -61,11 +62,10 @@ async def find_port_problem(context: Context, start: Start) -> PortProblem | Non
     found = await _find_evidence(context, start)
     if not found:
         return None
-    if not start.moves_ports and any(start.free_ports_advice in evidence.problem.remedy for evidence in found):
+    advises_free_ports = any(start.free_ports_advice in evidence.problem.remedy for evidence in found)
+    if advises_free_ports and not start.moves_ports:
         found += await _find_evidence(context, replace(start, moves_ports=True))
-    problems = [evidence.problem for evidence in found]
-    if any(evidence.may_lack_variables for evidence in found) and (lack := missing_env_file(context, start.project)):
-        problems = [lack, *(evidence.problem for evidence in found if not evidence.may_lack_variables)]
+    problems = problems_to_report(found, missing_env_file(context, start.project))
     return join_problems(problems, last_step=start.free_ports_advice)
 
 

@@ -7,9 +7,7 @@ from msgspec import Struct
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
-from swarmtui.commands.ports.taken.by_cluster import (
-    free_ports_advice,
-)
+from swarmtui.commands.ports.taken.by_cluster import free_ports_advice
 from swarmtui.objects.moved_ports.table import MovedPort
 from swarmtui.objects.port_waits import called_dependencies, index_by_name
 from swarmtui.objects.records import Service
@@ -31,9 +29,14 @@ class Start(Struct, frozen=True, kw_only=True):
         return self.project.selection is None
 
     @property
+    def has_new_numbers(self) -> bool:
+        """Whether the specs and settings have the numbers to which the ports have moved."""
+        return self.project.ports is not None
+
+    @property
     def awaits_numbers(self) -> bool:
         """Whether the ports move, but the specs and settings still have the file's numbers."""
-        return self.moves_ports and self.project.ports is None
+        return self.moves_ports and not self.has_new_numbers
 
     @property
     def tcp_changes(self) -> list[MovedPort]:
@@ -64,7 +67,7 @@ class Start(Struct, frozen=True, kw_only=True):
     def old_ports(self) -> dict[int, str]:
         """Return the ports that move. A container on this machine's network listens on its old port itself."""
         specs = [spec for spec in self.services.values() if spec.task_template.container_spec.network_mode != "host"]
-        if self.project.ports is None:
+        if not self.has_new_numbers:
             fixed = fixed_ports(specs)
             return {port: name for port, name in declared_ports(specs).items() if port not in fixed}
         names = {spec.name for spec in specs}

@@ -5,7 +5,7 @@ each node's rows stay in the order of its steps. The rounds of a pre-vote that g
 """
 
 import enum
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from itertools import groupby
 from typing import NamedTuple
@@ -20,6 +20,7 @@ from swarmtui.steps.words import count_votes, entries_in, entry_at, name_entries
 
 STEPS_READ_MAX = 600  # before the position; their rows fill any screen, unless nearly all are folded
 FOLDED_ROWS_MIN = 2
+ENDS_READ = 8  # of a long run of entries, only this many at each end are described (`step_reports`)
 _REPLIES = (MessageKind.VOTE_REPLY, MessageKind.PRE_VOTE_REPLY, MessageKind.APPEND_REPLY, MessageKind.SNAPSHOT_REPLY)
 
 
@@ -36,6 +37,23 @@ class RowKind(enum.Enum):
     FOLDED = enum.auto()
 
 
+class _EqualMessages(NamedTuple):
+    """The requests of one broadcast, or the equal replies to it. `sender` is the node that sent the requests."""
+
+    text: str
+    detail: str
+    sender: str
+    term: int
+
+
+class _EqualEvents(NamedTuple):
+    kind: RowKind
+    text: str
+
+
+type _Group = _EqualMessages | _EqualEvents | None
+
+
 @attrs.define(eq=False)
 class Row:
     """Messages (`arrows`), or what some `nodes` did. `entries` follow its `text`, and `detail` follows them."""
@@ -47,7 +65,7 @@ class Row:
     nodes: list[str] = attrs.field(factory=list)
     entries: Sequence[StepEntry] = ()
     term: int = 0
-    group: Hashable = None  # rows of one group may be merged
+    group: _Group = None  # rows of one group may be merged
     is_routine: bool = False  # it is about entries that the user has not asked for
     can_repeat: bool = False
     is_futile: bool = False  # a round of a pre-vote whose requests are all lost, as they were before
@@ -61,12 +79,17 @@ class Row:
         self.positions = [position]
         self.down = down
 
-    def merge(self, other: Row, *, is_again: bool) -> None:
-        """Take in a row of the same group. `is_again` says that this row has its arrow or node already."""
-        if not is_again:
+    def has_party_of(self, other: Row) -> bool:
+        """Whether this row already shows an arrow or a node of the other."""
+        return bool({*other.arrows} & {*self.arrows} or {*other.nodes} & {*self.nodes})
+
+    def merge(self, other: Row) -> None:
+        """Take in a row of the same group. A new round starts whenever this row's first arrow or node comes again."""
+        starts_new_round = other.arrows[:1] == self.arrows[:1] and other.nodes[:1] == self.nodes[:1]
+        if not self.has_party_of(other):
             self.arrows += other.arrows
             self.nodes += other.nodes
-        elif other.arrows[:1] == self.arrows[:1] and other.nodes[:1] == self.nodes[:1]:
+        elif starts_new_round:
             self.rounds += 1
         self.positions += other.positions
         self.is_routine &= other.is_routine
@@ -161,7 +184,7 @@ def _message_row(
         arrows=[Arrow(message.source, message.target, delivery)],
         entries=entries,
         term=message.term,
-        group=(text, detail, message.target if is_reply else message.source, message.term),
+        group=_EqualMessages(text, detail, message.target if is_reply else message.source, message.term),
         is_routine=is_routine,
         can_repeat=message.kind in PRE_VOTE_KINDS,
     )
@@ -179,8 +202,9 @@ class _StepRows:
 
     def rows(self) -> Iterator[Row]:
         step = self._step
-        is_again = self._before is not None and self._before.role == Role.PRE_CANDIDATE and not self._is_current
-        is_futile = is_again and step.cause == Cause.TIMEOUT and all(message.is_lost for message in step.sent)
+        was_pre_candidate = self._before is not None and self._before.role == Role.PRE_CANDIDATE
+        asks_again = was_pre_candidate and step.cause == Cause.TIMEOUT
+        is_futile = asks_again and all(message.is_lost for message in step.sent) and not self._is_current
         for row in self._rows():
             yield attrs.evolve(row, is_futile=True) if is_futile else row
 
@@ -189,7 +213,7 @@ class _StepRows:
         if step.node and step.node not in self._past.names and step.state is None:
             return  # a fault of a worker
         if self._history.follows_gap(step):
-            yield Row(RowKind.GAP, "steps not reported", nodes=[step.node], group=RowKind.GAP, can_repeat=True)
+            yield self._event(RowKind.GAP, "steps not reported", can_repeat=True)
         if step.received is not None:
             yield self._arrival(step.received)
         elif row := self._own_action():
@@ -204,7 +228,8 @@ class _StepRows:
 
     def _event(self, kind: RowKind, text: str, *, is_routine: bool = False, can_repeat: bool = False) -> Row:
         nodes = [self._step.node] if self._step.node else []
-        return Row(kind, text, nodes=nodes, group=(kind, text), is_routine=is_routine, can_repeat=can_repeat)
+        group = _EqualEvents(kind, text)
+        return Row(kind, text, nodes=nodes, group=group, is_routine=is_routine, can_repeat=can_repeat)
 
     def _are_routine(self, indexes: range) -> bool:
         """Whether none of these entries is Raft's own, or writes the key that the user follows."""
@@ -212,7 +237,8 @@ class _StepRows:
         key = self._past.key
         if state is None or self._past.includes is not None:
             return False
-        entries = (entry_at(index, state, self._history.entries) for index in {*indexes[:8], *indexes[-8:]})
+        described = {*indexes[:ENDS_READ], *indexes[-ENDS_READ:]}
+        entries = (entry_at(index, state, self._history.entries) for index in described)
         return not any(entry and (entry.is_raft or (entry.key and key in ("", entry.key))) for entry in entries)
 
     def _is_routine(self, message: Message) -> bool:
@@ -221,8 +247,8 @@ class _StepRows:
         if message.kind != MessageKind.APPEND_REPLY or not message.is_accepted:
             return False
         progress = self._before and self._before.progress_of(message.source)
-        first = progress[1] + 1 if progress else message.index
-        return self._are_routine(range(first, message.index + 1))
+        _, matched_before = progress or (None, message.index - 1)
+        return self._are_routine(range(matched_before + 1, message.index + 1))
 
     def _arrival(self, message: Message) -> Row:
         is_routine = self._is_routine(message)
@@ -328,7 +354,7 @@ class _Table:
         self._down = frozenset(down)
         self._row_of_node: dict[str, int] = {}
         self._row_of_sending: dict[tuple[str, int], int] = {}
-        self._row_of_group: dict[Hashable, int] = {}
+        self._row_of_group: dict[_Group, int] = {}
         self._row_of_fault = 0
         self._first_repeating_row = 0  # all rows from here on can repeat
 
@@ -355,20 +381,26 @@ class _Table:
     def _place(self, row: Row, earliest: int) -> int:
         """Merge a row into an earlier one or append it, and return its number."""
         number = self._row_of_group.get(row.group)
-        if number is not None:
-            same = self.rows[number]
-            is_again = bool({*row.arrows} & {*same.arrows} or {*row.nodes} & {*same.nodes})
-            is_repeating = row.can_repeat and number >= (
-                self._row_of_fault if row.is_futile else self._first_repeating_row
-            )
-            if is_repeating or (number >= earliest and not is_again):
-                same.merge(row, is_again=is_again)
-                return number
+        if number is not None and (self._repeats(row, number) or self._joins(row, number, earliest)):
+            self.rows[number].merge(row)
+            return number
         self._row_of_group[row.group] = len(self.rows)
         self.rows.append(row)
         if not row.can_repeat:
             self._first_repeating_row = len(self.rows)
         return len(self.rows) - 1
+
+    def _joins(self, row: Row, number: int, earliest: int) -> bool:
+        """Whether the row adds a party to that row, as n3's arrow of a broadcast does to n2's, and keeps the order."""
+        return number >= earliest and not self.rows[number].has_party_of(row)
+
+    def _repeats(self, row: Row, number: int) -> bool:
+        """Whether the row is another round of that row, as when a pre-vote is tried again.
+
+        Only other rounds may lie between the two. The rounds of a node that is cut off are merged until the next fault.
+        """
+        first_row = self._row_of_fault if row.is_futile else self._first_repeating_row
+        return row.can_repeat and number >= first_row
 
 
 def _with_routine_folded(rows: Sequence[Row], current: int | None) -> list[Row]:

@@ -3,7 +3,7 @@
 import attrs
 import pytest
 
-from swarmtui.commands.apply.possible_writers import may_write, old_tasks_to_check, orphans_to_check
+from swarmtui.commands.apply.possible_writers import may_write, newly_common, old_tasks_to_check, orphans_to_check
 from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.objects.file_labels import DEPLOYED_LABEL, FILE_LABEL
 from swarmtui.objects.records import Node, NodeStatus, Service
@@ -77,3 +77,11 @@ def test_a_task_of_an_orphan_or_a_removed_service_is_checked_until_it_ends(servi
 )
 def test_a_service_may_write_if_it_has_a_task_or_a_schedule(service, tasks, writes):
     assert may_write(service, tables([service], tasks)) == writes
+
+
+@pytest.mark.parametrize(
+    ("old", "present", "allowed", "common"),
+    [(["data"], [], [], ["data"]), (["logs"], [], [], []), (["data"], ["data"], [], []), (["data"], [], ["data"], [])],
+)
+def test_only_data_that_a_service_begins_to_share_unasked_counts(old, present, allowed, common):
+    assert newly_common(old, ["cache", "data"], present, allowed) == common

@@ -8,11 +8,14 @@ from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.loading.loaded_project import ChosenPorts, LoadedProject
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.evidence import (
+    Evidence,
     judge_bound_port,
     judge_declared_ports,
     judge_default_ports,
     judge_old_port,
     judge_setting,
+    judge_unmovable_port,
+    problems_to_report,
 )
 from swarmtui.commands.ports.problems import PortProblem
 from swarmtui.commands.ports.start import Start
@@ -117,3 +120,20 @@ def test_a_missing_env_file_is_reported_only_with_a_port_that_another_checkout_h
     assert judge_declared_ports(start, {}, {5432: "db"}, lack) == []
     found = judge_declared_ports(start, {5432: OTHER}, {5432: "db"}, lack)
     assert [evidence.problem.remedy for evidence in found] == [FREE_PORTS, "copy it"]
+
+
+@pytest.mark.parametrize(("published", "ports"), [(5432, None), (20000, MOVED)])
+def test_the_remedy_for_a_port_that_cannot_move_has_the_files_number(published, ports):
+    spec = db(PortConfig(published, 5432))
+    problem = judge_unmovable_port(start_of(spec, ports=ports), spec, 5432, PortHolder()).problem
+    assert problem.remedy == 'use "5432:auto" and have the program listen on $PORT'
+
+
+@pytest.mark.parametrize(
+    ("may_lack_variables", "lacks_env_file", "causes"),
+    [(True, True, ["no .env", "other"]), (True, False, ["taken", "other"]), (False, True, ["taken", "other"])],
+)
+def test_a_missing_env_file_replaces_only_what_it_may_have_caused(may_lack_variables, lacks_env_file, causes):
+    found = [Evidence("db", PortProblem("taken", ""), may_lack_variables), Evidence("web", PortProblem("other", ""))]
+    problems = problems_to_report(found, PortProblem("no .env", "copy it") if lacks_env_file else None)
+    assert [problem.cause for problem in problems] == causes

@@ -2,6 +2,7 @@
 
 from tests.system.mutations.mutation import Mutation
 
+TRUE_STEPS = "tests/console/raft_screen/test_truth.py"
 OLD_SECRETS = (
     "tests/datadir/test_private_files.py::test_the_secrets_of_an_old_layout_are_neither_left_in_the_project_nor_moved"
 )
@@ -67,7 +68,7 @@ MUTATIONS = (
         name="a-running-profile-loses-its-port",
         rule="a running service of an inactive profile keeps its port",
         file="swarmtui/commands/ports/own_port_rules.py",
-        old=".difference(own.service for own in running)",
+        old=".difference(own.service for own in ports_in_use)",
         new="",
         tests=("tests/commands/ports/test_own_port_rules.py",),
     ),
@@ -118,5 +119,21 @@ MUTATIONS = (
         old=', "piped-env.json")',
         new=",)",
         tests=(OLD_SECRETS,),
+    ),
+    Mutation(
+        name="every-vote-is-shown-as-a-refusal",
+        rule="a step says whether its vote was granted",
+        file="swarmtui/steps/capture.py",
+        old="copy.is_accepted = message.granted",
+        new="copy.is_accepted = False",
+        tests=(f"{TRUE_STEPS}::test_every_step_is_true",),
+    ),
+    Mutation(
+        name="heavy-load-hides-votes",
+        rule="the votes of an election are recorded under any load",
+        file="swarmtui/node/reporting/step_recorder.py",
+        old="if self._gap is not None and isinstance(message, _ELECTION_MESSAGES):",
+        new="if False:",
+        tests=(f"{TRUE_STEPS}::test_heavy_load_is_a_gap_that_hides_no_election",),
     ),
 )

@@ -5,16 +5,17 @@ All steps add their findings to one `DeployPlan`, and each needs what the earlie
     1. `_make_plan`         completes the stack file, with its stages, removals, secrets and images
     2. `_settle_specs`      asks docker for the specs, and adds the pins and labels that depend on them
     3. `_check_specs`       checks those specs, which no longer change
-    4. `_check_sent`        checks what matters only for the services that are sent
-    5. `_build_report`      describes the changes, so no later step may add one
-    6. `_check_resources`   checks the volumes and networks, partly by that report
+    4. `_choose_unsent`     finds the services that are left alone, whose tasks are then not replaced
+    5. `_check_sent`        checks what matters only for the services that are sent
+    6. `_build_report`      describes the changes, so no later step may add one
+    7. `_check_resources`   checks the volumes and networks, partly by that report
 
-An error in the first step ends the deploy at once, because docker may be unable to read the stack file.
+An error in the first step ends the deploy at once, because docker may be unable to read the stack file. An unset
+variable even ends that step, because the other checks would only report its consequences.
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -108,10 +109,6 @@ class _Inputs:
     registries: Registries
 
 
-class _Refused(Exception):
-    """The plan has errors, or hazards that the user has not accepted."""
-
-
 async def prepare_deploy(
     context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown_warnings: Sequence[str]
 ) -> CheckedDeploy:
@@ -119,44 +116,38 @@ async def prepare_deploy(
     services = {service["Spec"]["Name"]: service for service in await context.swarm.get_unredacted("/services")}
     inputs = _Inputs(context, project, services, Registries(context.swarm, context.place.environment))
     plan, values = await _make_plan(inputs, arguments, reader)
-    with _printing_warnings_then_errors(inputs, arguments, plan, shown_warnings):
-        if plan.errors:
-            raise _Refused
-        comparison, pins = await _settle_specs(inputs, arguments, plan, values)
-        _check_specs(inputs, plan, comparison.preview)
-        unsent = _choose_unsent(project, plan, comparison).union(pins.only_pinned)
-        paused = await _check_sent(inputs, arguments, plan, comparison, unsent)
-        comparison = attrs.evolve(comparison, diffs=without_replacements(comparison.diffs, unsent))
-        plan.warnings += stopped_migration_warnings(plan, project.file, comparison.diffs, comparison.deployed)
-        report = _build_report(context, project, plan, comparison)
-        await _check_resources(context.swarm, plan, comparison, pins, report)
-        if _refusals(plan, arguments):
-            raise _Refused
-        plan.warnings += [hazard.problem for hazard in plan.hazards]
+    try:
+        checked = None if plan.errors else await _check_plan(inputs, arguments, plan, values)
+    finally:  # a warning may explain why a step has raised an error
+        for warning in plan.warnings:
+            if warning not in shown_warnings:
+                context.out.show(Note(warning))
+    if checked is None:  # the plan has an error or an unaccepted hazard
+        for refusal in _refusals(plan, arguments):
+            context.out.show(Failure(refusal))
+        raise CommandFailed(f"cannot deploy stack {plan.stack}; nothing was changed")
+    return checked
+
+
+async def _check_plan(
+    inputs: _Inputs, arguments: Arguments, plan: DeployPlan, values: ValueChanges
+) -> CheckedDeploy | None:
+    """Run steps 2 to 7. Return None if they find an error, or a hazard that the user has not accepted."""
+    project = inputs.project
+    comparison, pins = await _settle_specs(inputs, arguments, plan, values)
+    _check_specs(inputs, plan, comparison.preview)
+    unsent = _choose_unsent(project, plan, comparison).union(pins.only_pinned)
+    paused = await _check_sent(inputs, arguments, plan, comparison, unsent)
+    comparison = attrs.evolve(comparison, diffs=without_replacements(comparison.diffs, unsent))
+    plan.warnings += stopped_migration_warnings(plan, project.file, comparison.diffs, comparison.deployed)
+    report = _build_report(inputs.context, project, plan, comparison)
+    await _check_resources(inputs.context.swarm, plan, comparison, pins, report)
+    if _refusals(plan, arguments):
+        return None
+    plan.warnings += [hazard.problem for hazard in plan.hazards]
     deployed = comparison.deployed
     release = Release(comparison.preview.specs, deployed.services, deployed.form, unsent)
     return CheckedDeploy(plan, values, comparison.preview, report, release, paused, pins)
-
-
-@contextmanager
-def _printing_warnings_then_errors(
-    inputs: _Inputs, arguments: Arguments, plan: DeployPlan, shown_warnings: Sequence[str]
-) -> Iterator[None]:
-    """Print the new warnings however the checks end. Raises CommandFailed if they refuse the deploy."""
-    out = inputs.context.out
-    refusals = []
-    try:
-        yield
-    except _Refused:
-        refusals = _refusals(plan, arguments)
-    finally:
-        for warning in plan.warnings:
-            if warning not in shown_warnings:
-                out.show(Note(warning))
-    for refusal in refusals:
-        out.show(Failure(refusal))
-    if refusals:
-        raise CommandFailed(f"cannot deploy stack {plan.stack}; nothing was changed")
 
 
 def _refusals(plan: DeployPlan, arguments: Arguments) -> list[str]:
