@@ -98,6 +98,6 @@ async def _predict(
     if replaces_tasks:
         return TaskChange(spec, starts_tasks=replicas_of(spec.mode) != 0, ended=running)
     networks = [network["Target"] for network in change.new_spec["TaskTemplate"].get("Networks", ())]
-    deployed = await read_deployed_stack(swarm, {change.name: change.seen}, networks)
+    deployed = await read_deployed_stack(swarm, {change.name: change.seen}, networks, pins)
     diff = diff_service(change.new_spec, deployed, ())
     return TaskChange(spec, diff.starts_tasks, [task for task in running if task.id in diff.ended_task_ids])

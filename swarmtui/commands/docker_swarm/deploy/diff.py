@@ -7,6 +7,7 @@ from typing import Any
 
 import attrs
 
+from swarmtui.commands.docker_swarm.volumes.pins import PinPlan
 from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.engine import version_numbers
 from swarmtui.docker_swarm.fields import JsonFields
@@ -52,8 +53,13 @@ class Deployed:
     form: StoredForm  # converts specs to the form in which Docker stores them, so that they can be compared
 
 
-async def read_deployed_stack(swarm: DockerSwarm, services: Mapping[str, Json], networks: Collection[str]) -> Deployed:
-    """Read the services' tasks, nodes and networks. `networks` are the names or IDs that the new specs refer to."""
+async def read_deployed_stack(
+    swarm: DockerSwarm, services: Mapping[str, Json], networks: Collection[str], pins: PinPlan
+) -> Deployed:
+    """Read the services' tasks, nodes and networks. `networks` are the names or IDs that the new specs refer to.
+
+    The nodes have the labels that `pins` will write first. Without those, a new pin would seem to replace every task.
+    """
     ids = [service["ID"] for service in services.values()]
     tasks = []
     if ids:
@@ -64,7 +70,7 @@ async def read_deployed_stack(swarm: DockerSwarm, services: Mapping[str, Json], 
     templates = [*(service["Spec"]["TaskTemplate"] for service in services.values()), *(task["Spec"] for task in tasks)]
     targets = {*networks, *(network["Target"] for template in templates for network in template.get("Networks", ()))}
     form = StoredForm(version_numbers(swarm.api_version), await swarm.network_names(targets))
-    nodes = await swarm.nodes()
+    nodes = pins.labelled(await swarm.nodes())
     outdated = await _outdated_task_ids(swarm, services, tasks)
     return Deployed(services, by_service, outdated, {node.id: node for node in nodes}, form)
 

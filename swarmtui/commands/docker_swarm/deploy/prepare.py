@@ -74,6 +74,7 @@ from swarmtui.commands.docker_swarm.deploy.stages import plan_stages
 from swarmtui.commands.docker_swarm.deploy.unchanged import find_unchanged, is_new_release
 from swarmtui.commands.docker_swarm.deploy.volumes import DeployPins, add_pins, check_volumes, plan_pin_writes
 from swarmtui.commands.docker_swarm.paused_updates import describe_resumption, find_failed_updates, resumption_hazard
+from swarmtui.commands.docker_swarm.volumes.pins import PinPlan
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Failure, Note
@@ -162,22 +163,22 @@ async def _settle_specs(
     context = inputs.context
     preview = await preview_services(context, arguments, plan, values, inputs.registries)
     pin_plan = await add_pins(context.swarm, plan, preview)
-    comparison = await _compare(inputs, preview)
+    comparison = await _compare(inputs, preview, pin_plan)
     # Only the diff shows which tasks would keep their old ports. The label changes the specs, so compare again.
     if to_replace := [diff.name for diff in comparison.diffs if diff.keeps_old_ports]:
         label_port_changes(plan, to_replace)
         preview = await preview_services(context, arguments, plan, values, inputs.registries)
-        comparison = await _compare(inputs, preview)
+        comparison = await _compare(inputs, preview, pin_plan)
     pins = await plan_pin_writes(context.swarm, plan, pin_plan, preview, comparison.diffs, comparison.deployed)
     diffs = [attrs.evolve(diff, fields=()) if diff.name in pins.postponed else diff for diff in comparison.diffs]
     return attrs.evolve(comparison, diffs=diffs), pins
 
 
-async def _compare(inputs: _Inputs, preview: Preview) -> _Comparison:
+async def _compare(inputs: _Inputs, preview: Preview, pin_plan: PinPlan) -> _Comparison:
     specs = [preview.specs[name] for name in sorted(preview.specs)]
     networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
     updated = {name: service for name, service in inputs.services.items() if name in preview.specs}
-    deployed = await read_deployed_stack(inputs.context.swarm, updated, networks)
+    deployed = await read_deployed_stack(inputs.context.swarm, updated, networks, pin_plan)
     known_credentials = set(find_in_pairs(inputs.project.variables))  # hidden even within a command line
     return _Comparison(preview, deployed, [diff_service(spec, deployed, known_credentials) for spec in specs])
 

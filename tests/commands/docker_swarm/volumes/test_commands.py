@@ -106,6 +106,16 @@ def test_a_removal_leaves_the_label(shell, fake_swarm, line):
     assert labelled(fake_swarm) == ["n1"]
 
 
+def test_the_preview_of_a_first_pin_counts_on_the_label_that_the_node_will_get(shell):
+    assert "update service shop_db: no task is replaced" in shell(DRY_RUN).out
+
+
+def test_a_first_pin_alone_does_not_count_as_a_loss_of_an_anonymous_volume(shell, fake_swarm, database):
+    mount(fake_swarm, *database["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"], {"Type": "volume", "Target": "/x"})
+    shell("--write service update -d --label-add team=shop shop_db")
+    assert constraints(database["Spec"]) == [PIN]
+
+
 def test_a_release_follows_its_pin_and_a_second_deploy_sends_nothing(shell, fake_swarm, database):
     write({"db": DB | {"image": "box:2"}}, volumes={"data": {}})
     assert f"label n1 with {LABEL}=yes" in shell(DRY_RUN).out
