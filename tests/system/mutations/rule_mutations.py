@@ -2,7 +2,7 @@
 
 from tests.system.mutations.mutation import Mutation
 
-TRUE_STEPS = "tests/console/raft_screen/test_truth.py"
+VOTE_STEPS = "tests/node/test_step_recorder.py"
 OLD_SECRETS = (
     "tests/datadir/test_private_files.py::test_the_secrets_of_an_old_layout_are_neither_left_in_the_project_nor_moved"
 )
@@ -126,7 +126,7 @@ MUTATIONS = (
         file="swarmtui/steps/capture.py",
         old="copy.is_accepted = message.granted",
         new="copy.is_accepted = False",
-        tests=(f"{TRUE_STEPS}::test_every_step_is_true",),
+        tests=(VOTE_STEPS,),
     ),
     Mutation(
         name="heavy-load-hides-votes",
@@ -134,6 +134,6 @@ MUTATIONS = (
         file="swarmtui/node/reporting/step_recorder.py",
         old="if self._gap is not None and isinstance(message, _ELECTION_MESSAGES):",
         new="if False:",
-        tests=(f"{TRUE_STEPS}::test_heavy_load_is_a_gap_that_hides_no_election",),
+        tests=(VOTE_STEPS,),
     ),
 )
