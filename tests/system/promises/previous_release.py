@@ -27,6 +27,7 @@ from tests.system.promises.history import NO_HISTORY, unpack_commit
 LIST = Path(__file__).with_suffix(".toml")
 REASONS = ("wording", "internals", "ended-refusal", "corrected-result", "listed-break")
 TESTS = Path("tests/system/cluster")  # in the previous release
+PYTHON_IMAGE = "tests/support/real_engine/python_image.py"  # it must suit today's builds of Python
 WORKERS = 3
 TEST_LIMIT_S = 300  # longer than usual, because other parts of the release tier run beside it
 RUN_LIMIT_S = 2 * 3600
@@ -59,6 +60,7 @@ def unpack_with_current_package(commit: str, tree: Path) -> bool:
     if not unpack_commit(commit, tree, ":(exclude)swarmtui"):
         return False
     shutil.copytree(ROOT / "swarmtui", tree / "swarmtui")
+    shutil.copy(ROOT / PYTHON_IMAGE, tree / PYTHON_IMAGE)
     return True
 
 
