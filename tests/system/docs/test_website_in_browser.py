@@ -47,7 +47,7 @@ QUERIES = {
     "start on boot": "guides/your-machine/#start",
     "production ready": "guides/swarm-deploy/#is-swarmtui",
     "shell into container": "how-do-i/#open-a-shell",
-    "env file": "how-do-i/#set-environment",
+    "env file": "how-do-i/#use-an-env-file",
     "wait for database": "how-do-i/#wait",
     "container keeps restarting": "how-do-i/#fix",
     "undo a deploy": "how-do-i/#undo",
