@@ -34,8 +34,10 @@ def judge_job(service: Service, run: JobRun, tasks: Iterable[Task], *, was_stopp
     # Until the leader has seen the latest spec and started any requested run, the status is of an earlier run.
     if status.spec_version != service.spec_version or is_run_requested(service):
         return JobState.UNFINISHED
-    waits_for_schedule = service.schedule and status.next_at and status.ordered_by != service.spec_version
-    if waits_for_schedule and not (status.is_running and _is_held_up(service, tasks)):
+    was_started_by_user = status.ordered_by == service.spec_version
+    waits_for_schedule = service.schedule and status.next_at and not was_started_by_user
+    is_held_up = status.is_running and _is_held_up(service, tasks)  # such a run is awaited, to report what holds it up
+    if waits_for_schedule and not is_held_up:
         return JobState.SCHEDULED
     # A scheduled job is done only once its next run is planned.
     if run.is_over and (not service.schedule or status.next_at > 0):

@@ -31,8 +31,9 @@ class DroppedMount(Struct, frozen=True):
     new_spec: ContainerSpec
 
     def gets_anonymous_volume(self, image: Mapping[str, Any] | None) -> bool:
-        """Without an image, every path is assumed to be a `VOLUME`."""
-        return has_anonymous_volume(self.new_spec, image, normalize_target(self.mount.target).__eq__)
+        """False if the new spec has a source for that path. Without an image, every path counts as a `VOLUME`."""
+        target = normalize_target(self.mount.target)
+        return has_anonymous_volume(self.new_spec, image, lambda path: path == target)
 
 
 async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: Iterable[Service]) -> ClusterFile:

@@ -30,7 +30,10 @@ def old_tasks_to_check(file: ClusterFile, stack: str, tables: TableSnapshot) -> 
 
 
 def may_write(service: Service, tables: TableSnapshot) -> bool:
-    """Whether the service has a task, or will get one without a command."""
+    """Whether the service has a task, or will get one without a command.
+
+    A task that was told to stop still counts, unless its node is down.
+    """
     down_node_ids = down_nodes(tables.nodes)
     live_tasks = (task for task in tables.tasks if task.service_id == service.id and not task.status.state.is_terminal)
     has_task = any(task.desired_state <= TaskState.RUNNING or task.node_id not in down_node_ids for task in live_tasks)
@@ -49,5 +52,5 @@ def _orphans_by_id(file: ClusterFile, stack: str, tables: TableSnapshot) -> dict
     # the same volumes, so they are checked too.
     declared = {*file.services, *file.inactive_services}
     undeclared = (service for service in tables.services if service.name not in declared)
-    of_project = (service for service in undeclared if is_from(service, stack, ""))
+    of_project = (service for service in undeclared if is_from(service, stack, outside_file=""))
     return {service.id: service for service in (*find_orphans(tables.services, file, stack), *of_project)}

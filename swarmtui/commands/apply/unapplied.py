@@ -84,10 +84,15 @@ def _is_judged(service: Service, names: Collection[str]) -> bool:
 def _shell_with_secrets(context: Context, directory: Path) -> dict[str, str]:
     """Return the cluster's shell. The files may also use the variables of secrets, which are not saved with it."""
     saved = shell_of_cluster(context, directory)
-    others = {**host_environment(directory), **context.place.environment}
+    others = _present_variables(context, directory)
     if not saved:
         return others
     return {name: others[name] for name in withheld_names(directory) if name in others} | dict(saved)
+
+
+def _present_variables(context: Context, directory: Path) -> dict[str, str]:
+    """Return the variables of this command's shell, and else those with which the host was started."""
+    return {**host_environment(directory), **context.place.environment}
 
 
 async def _changed_values(context: Context, reading: Reading, file: ClusterFile, names: Collection[str]) -> list[str]:
@@ -102,6 +107,7 @@ async def _changed_values(context: Context, reading: Reading, file: ClusterFile,
 
 
 def _depends_on_stand_in(source: ValueSource, reading: Reading) -> bool:
+    """Whether the value has the text that replaces a secret's variable, so that it cannot be compared."""
     if not reading.secret_variables or source.file or source.content is None:
         return False
     return STAND_IN in source.content
@@ -111,8 +117,7 @@ def _is_in_files(context: Context, source: ValueSource) -> bool:
     """Whether the value comes from a regular file or from `.env`. That of a shell's variable is not saved."""
     if source.file:
         return os.path.isfile(source.file)
-    shells = {**host_environment(context.cluster.directory), **context.place.environment}
-    return source.content is not None and source.variable not in shells
+    return source.content is not None and source.variable not in _present_variables(context, context.cluster.directory)
 
 
 def _outdated_processes(

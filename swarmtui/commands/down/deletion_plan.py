@@ -7,6 +7,7 @@
 | DELETED   | deleted if it is the remainder | what it has left is deleted        | saved                      |
 | ABANDONED | not touched                    | what it has left is deleted        | none                       |
 
+The remainder is a `.swarmtui/` that holds only kept volumes and their record.
 A cluster that is still ENDING never gets here, because `plan` refuses it.
 """
 
@@ -26,7 +27,7 @@ class Deletion(Struct, frozen=True, kw_only=True):
     kept_directories: Sequence[str]  # the names of the kept volumes in `.swarmtui/volumes/`
     engines_with_tags: Collection[str]  # the addresses of those that may hold tags for pinned images
     removes_own_output: bool
-    forgets_cluster: bool  # its record outside the project is replaced, and the output that it has left is deleted
+    forgets_cluster: bool  # its record outside the project is replaced or removed, and its leftover output deleted
     kept_record: ClusterRecord | None  # with which the next `up` finds the kept volumes again
     remainder: ClusterRecord | None  # the record that stays in `.swarmtui/`
 
@@ -44,7 +45,7 @@ def plan_deletion(target: DownTarget, record: ClusterRecord, volumes: Sequence[V
     if target is not DownTarget.ABANDONED:
         own_volumes = {volume: reason for volume, reason in kept_volumes.items() if volume.owner is Owner.THIS_CLUSTER}
     kept_record = _record_of_kept(record, own_volumes, target) if own_volumes else None
-    # A remainder would be in the way when the user moves the other `.swarmtui/` back.
+    # If the user has moved `.swarmtui/` away with its volumes, a remainder would be in the way of moving it back.
     needs_remainder = any(reason is not KeepReason.MOVED for reason in own_volumes.values())
     return Deletion(
         deleted_volumes=[volume for volume in volumes if volume not in kept_volumes],
@@ -71,7 +72,8 @@ def _record_of_kept(
     """Return the record with which a later command finds the kept volumes again."""
     names = {volume.name for volume in kept_volumes}
     protected = {volume.name for volume, reason in kept_volumes.items() if reason is KeepReason.PROTECTED}
-    if "" in names:  # an unreachable engine may have any of the recorded volumes
+    has_unreachable_engine = "" in names  # a volume without a name stands for all that such an engine may have
+    if has_unreachable_engine:
         names = {*record.adopted}
         protected = {*protected, *record.kept}
     return attrs.evolve(

@@ -10,7 +10,7 @@ from swarmtui.commands.down.plan import Rules
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.file_text import is_yaml
 
-UNKNOWN_FILES = Rules(protected=None)
+UNKNOWN_FILES = Rules(protected=None)  # any volume may be protected, so all that could be are kept
 
 
 class ValidFiles(Struct, frozen=True):
@@ -31,7 +31,7 @@ class RuleChoice(Struct, frozen=True):
 
 
 def choose_rules(files: ValidFiles | InvalidFiles | None, *, is_full_reset: bool) -> RuleChoice:
-    """`files` is None if the project has none."""
+    """`files` is None if the project has none. Then nothing is protected, unless it was a Compose project."""
     match files:
         case None:
             return RuleChoice(Rules(is_full_reset=True) if is_full_reset else UNKNOWN_FILES)
@@ -52,9 +52,10 @@ def deletes_unused_volumes(
     """Whether `down --volumes` is a full reset, as it is outside Compose projects.
 
     A Procfile beside a Compose file counts as a Compose project, because either may have created the volumes.
+    A first file that is neither YAML nor, by its text, a Procfile is a cluster file.
     """
     if not files:
         return not cluster.compose_project and not is_yaml(cluster.cluster_file)
-    if not any(is_yaml(path.name) for path in (*files, *defaults)):
-        return True
-    return not is_yaml(files[0].name) and not starts_with_procfile
+    has_compose_file = any(is_yaml(path.name) for path in (*files, *defaults))
+    starts_with_cluster_file = not is_yaml(files[0].name) and not starts_with_procfile
+    return starts_with_cluster_file or not has_compose_file

@@ -61,18 +61,24 @@ def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, Servi
     server = declared.get(shared.port) or shared.holder.bound_by
     checkout = f"the other checkout in {shared.holder.checkout}"
     cause = f"{shared.setting} has a port of {checkout}, so {shared.service} would use that checkout's data"
+    return Evidence(server, PortProblem(cause, _remedy_for_setting(start, shared, services, server, declared)))
+
+
+def _remedy_for_setting(
+    start: Start, shared: SharedPort, services: Mapping[str, ServiceSpec], server: str, declared: Mapping[int, str]
+) -> str:
+    """`server` is the service that the setting means, and `declared` names the service of each port of the file."""
     then_move = "" if start.moves_ports else f"; then {start.free_ports_advice}"
     is_chosen_by_program = server in services and shared.port not in declared  # such a port does not move
     own_ports = [port for port, service in declared.items() if service == server]
-    if is_chosen_by_program and own_ports:
-        remedy = f"have {server} listen on $PORT, and put its port {own_ports[-1]} in {shared.setting}{then_move}"
-    elif is_chosen_by_program or shared.port in fixed_ports(services.values()):
-        remedy = f"in the ports of {server}, {auto_port_hint(PortConfig(shared.port))}{then_move}"
-    elif server in services and not start.has_new_numbers:
-        remedy = start.free_ports_advice
-    else:
-        remedy = f"change it, or use that server on purpose with: {start.options.run_without_dependencies}"
-    return Evidence(server, PortProblem(cause, remedy))
+    if is_chosen_by_program and own_ports:  # the file has another port for it, which can move
+        return f"have {server} listen on $PORT, and put its port {own_ports[-1]} in {shared.setting}{then_move}"
+    if is_chosen_by_program or shared.port in fixed_ports(services.values()):  # no port of it can move yet
+        return f"in the ports of {server}, {auto_port_hint(PortConfig(shared.port))}{then_move}"
+    if server in services and not start.has_new_numbers:
+        return start.free_ports_advice
+    # The project has no such server, or the setting has not followed the move.
+    return f"change it, or use that server on purpose with: {start.options.run_without_dependencies}"
 
 
 def judge_bound_port(start: Start, taken: TakenPort, *, is_held_by_cluster: bool) -> Evidence:

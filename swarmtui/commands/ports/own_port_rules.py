@@ -26,7 +26,10 @@ class OwnPortFacts(Struct, frozen=True, kw_only=True):
 
 
 def scaled_to_zero_after(before: Iterable[str], selected: Iterable[ServiceSpec], options: UpOptions) -> set[str]:
-    """Name the services that will have no replicas after this command. `before` names those that have none now."""
+    """Name the services that will have no replicas after this command. `before` names those that have none now.
+
+    `--scale` overrides the files, and they override `before`.
+    """
     names = set(before).difference(options.reset)
     names |= _without_replicas(selected)
     names -= {name for name, replicas in options.scale if replicas}
@@ -46,6 +49,7 @@ def choose_own_ports(facts: OwnPortFacts, options: UpOptions) -> OwnPorts:
 
 
 def _unmoved_ports(facts: OwnPortFacts, ports_in_use: Iterable[OwnPort]) -> list[OwnPort]:
+    """None `is_served`, which means that its service runs at a new number."""
     disabled = set(facts.disabled_names).difference(own.service for own in ports_in_use)
     without_tasks = _without_replicas(facts.services) | disabled
     ports = declared_ports(spec for spec in facts.services if spec.name not in without_tasks)

@@ -62,6 +62,7 @@ async def find_port_problem(context: Context, start: Start) -> PortProblem | Non
     found = await _find_evidence(context, start)
     if not found:
         return None
+    # Every remedy that advises the option quotes `free_ports_advice`, which `join_problems` relies on too.
     advises_free_ports = any(start.free_ports_advice in evidence.problem.remedy for evidence in found)
     if advises_free_ports and not start.moves_ports:
         found += await _find_evidence(context, replace(start, moves_ports=True))

@@ -231,32 +231,53 @@ class _StepRows:
         group = _EqualEvents(kind, text)
         return Row(kind, text, nodes=nodes, group=group, is_routine=is_routine, can_repeat=can_repeat)
 
+    def _is_of_interest(self, entry: StepEntry) -> bool:
+        """Whether the entry is Raft's own, or writes the key that the user follows. Without one, any key counts."""
+        if entry.is_raft:
+            return True
+        if self._past.key:
+            return entry.key == self._past.key
+        return bool(entry.key)
+
     def _are_routine(self, indexes: range) -> bool:
-        """Whether none of these entries is Raft's own, or writes the key that the user follows."""
+        """Whether none of these entries is of interest. In a passage that the user has chosen, nothing is routine."""
         state = self._step.state
-        key = self._past.key
         if state is None or self._past.includes is not None:
             return False
         described = {*indexes[:ENDS_READ], *indexes[-ENDS_READ:]}
         entries = (entry_at(index, state, self._history.entries) for index in described)
-        return not any(entry and (entry.is_raft or (entry.key and key in ("", entry.key))) for entry in entries)
+        return not any(map(self._is_of_interest, filter(None, entries)))
 
     def _is_routine(self, message: Message) -> bool:
+        """Whether the message only carries or confirms routine entries."""
         if message.kind == MessageKind.APPEND:
-            return not self._step.rule and self._are_routine(message.indexes)
-        if message.kind != MessageKind.APPEND_REPLY or not message.is_accepted:
+            refuses_or_changes_role = bool(self._step.rule)
+            return not refuses_or_changes_role and self._are_routine(message.indexes)
+        if message.kind == MessageKind.APPEND_REPLY and message.is_accepted:
+            return self._are_routine(self._newly_confirmed(message))
+        return False
+
+    def _newly_confirmed(self, reply: Message) -> range:
+        """Return the entries that a reply adds to the leader's matchIndex, or else just the last that it confirms."""
+        first = reply.index
+        if self._before is not None and (progress := self._before.progress_of(reply.source)):
+            _, match_index = progress
+            first = match_index + 1
+        return range(first, reply.index + 1)
+
+    def _has_notable_effect(self) -> bool:
+        """Whether the step discards entries, or learns that one of interest is committed."""
+        before = self._before
+        after = self._step.state
+        if before is None or after is None:
             return False
-        progress = self._before and self._before.progress_of(message.source)
-        _, matched_before = progress or (None, message.index - 1)
-        return self._are_routine(range(matched_before + 1, message.index + 1))
+        committed = range(before.commit + 1, after.commit + 1)
+        return bool(before.entries_missing_from(after)) or not self._are_routine(committed)
 
     def _arrival(self, message: Message) -> Row:
         is_routine = self._is_routine(message)
-        before = self._before
-        after = self._step.state
-        if is_routine and before is not None and after is not None and message.kind == MessageKind.APPEND:
-            tells_commit = not self._are_routine(range(before.commit + 1, after.commit + 1))
-            is_routine = not tells_commit and not before.entries_missing_from(after)
+        if is_routine and message.kind == MessageKind.APPEND and self._has_notable_effect():
+            is_routine = False
         return _message_row(message, self._history, Delivery.ARRIVED, is_routine=is_routine)
 
     def _failed(self, message: Message, delivery: Delivery, fate: str) -> Row:
@@ -308,7 +329,7 @@ class _StepRows:
         return self._event(RowKind.ACTION, cause) if self._is_current else None
 
     def _request(self, state: NodeState) -> Row:
-        if self._step.rule:
+        if self._step.rule:  # the rule of Raft by which it was refused
             return self._event(RowKind.SETBACK, "refuses a request", can_repeat=True)
         new = range((self._before.last if self._before else state.last - 1) + 1, state.last + 1)
         entries = [entry for index in new[:3] if (entry := entry_at(index, state, self._history.entries))]
@@ -347,7 +368,17 @@ class _StepRows:
 
 
 class _Table:
-    """The rows so far, and the last row that each node and each message in flight has to come after."""
+    """The rows so far, and the last row that each node and each message in flight has to come after.
+
+    A `position` counts steps, and a `number` counts rows. A step's `earliest` is the first row that it may join.
+
+        row 0   n1 -> n2   AppendEntries
+        row 1   n2 -> n1   reply
+        row 2   n3         timeout
+
+    If n1's AppendEntries now reaches n3, it must not join row 0, because n3's `earliest` is 2. Without row 2 it would.
+    A round of a pre-vote is the exception: it repeats an earlier row, whatever `earliest` is.
+    """
 
     def __init__(self, down: set[str]) -> None:
         self.rows: list[Row] = []

@@ -137,6 +137,7 @@ async def _check_plan(
     project = inputs.project
     comparison, pins = await _settle_specs(inputs, arguments, plan, values)
     _check_specs(inputs, plan, comparison.preview)
+    # A service that needs only a pin gets it through the API, so the docker command does not send it.
     unsent = _choose_unsent(project, plan, comparison).union(pins.only_pinned)
     paused = await _check_sent(inputs, arguments, plan, comparison, unsent)
     comparison = attrs.evolve(comparison, diffs=without_replacements(comparison.diffs, unsent))
@@ -170,6 +171,7 @@ async def _settle_specs(
         preview = await preview_services(context, arguments, plan, values, inputs.registries)
         comparison = await _compare(inputs, preview, pin_plan)
     pins = await plan_pin_writes(context.swarm, plan, pin_plan, preview, comparison.diffs, comparison.deployed)
+    # A postponed pin was the service's only change, so the service now counts as unchanged.
     diffs = [attrs.evolve(diff, fields=()) if diff.name in pins.postponed else diff for diff in comparison.diffs]
     return attrs.evolve(comparison, diffs=diffs), pins
 
@@ -210,7 +212,7 @@ async def _check_resources(
 
 
 def _choose_unsent(project: Translated, plan: DeployPlan, comparison: _Comparison) -> set[str]:
-    """Return the services that the deploy leaves alone, and add the exceptions to the rule to its diff."""
+    """Return the services that the deploy leaves alone, and list the running jobs that it waits for."""
     running_jobs = find_running_jobs(plan, project.file, comparison.diffs, comparison.deployed)
     plan.changes += [f"wait for the run of {name} that is under way" for name in sorted(running_jobs)]
     return running_jobs | find_unchanged(comparison.diffs)
