@@ -12,6 +12,7 @@ from swarmtui.steps.step import MessageKind
 from tests.raft.raft_cluster import CLUSTER, RaftCluster
 
 LATER_S = 60.0  # long enough for the follower to have lost its leader
+REPLIES = [(False, MessageKind.VOTE_REPLY), (True, MessageKind.PRE_VOTE_REPLY)]
 
 
 class Follower:
@@ -39,7 +40,7 @@ class Follower:
         return reply.kind, reply.is_accepted
 
 
-@pytest.mark.parametrize(("pre", "kind"), [(False, MessageKind.VOTE_REPLY), (True, MessageKind.PRE_VOTE_REPLY)])
+@pytest.mark.parametrize(("pre", "kind"), REPLIES)
 @pytest.mark.parametrize(("last_index", "is_granted"), [(1, True), (0, False)])
 @pytest.mark.parametrize("serial", [0, 7])
 def test_a_step_says_whether_the_vote_was_granted(pre, kind, last_index, is_granted, serial):
@@ -48,7 +49,8 @@ def test_a_step_says_whether_the_vote_was_granted(pre, kind, last_index, is_gran
     assert follower.last_reply() == (kind, is_granted)
 
 
-def test_a_vote_is_recorded_while_other_steps_are_only_counted(monkeypatch):
+@pytest.mark.parametrize(("pre", "kind"), REPLIES)
+def test_a_vote_is_recorded_while_other_steps_are_only_counted(monkeypatch, pre, kind):
     monkeypatch.setattr(step_recorder, "STEPS_KEPT", 5)
     monkeypatch.setattr(step_recorder, "STEPS_PER_S_MAX", 0)
     monkeypatch.setattr(step_recorder, "GAP_S", float("inf"))
@@ -58,5 +60,5 @@ def test_a_vote_is_recorded_while_other_steps_are_only_counted(monkeypatch):
         place = {"previous_index": index - 1, "previous_term": 1}
         follower.receive(Append, term=1, session=1, entries=entries, commit=1, **place)
     assert follower.recorder.steps[-1].state.last < 20
-    follower.receive(VoteRequest, LATER_S, term=2, last_index=20, last_term=1)
-    assert follower.last_reply() == (MessageKind.VOTE_REPLY, True)
+    follower.receive(VoteRequest, LATER_S, term=2, last_index=20, last_term=1, pre=pre)
+    assert follower.last_reply() == (kind, True)

@@ -49,7 +49,7 @@ def choose_own_ports(facts: OwnPortFacts, options: UpOptions) -> OwnPorts:
 
 
 def _unmoved_ports(facts: OwnPortFacts, ports_in_use: Iterable[OwnPort]) -> list[OwnPort]:
-    """None `is_served`, which means that its service runs at a new number."""
+    """`is_served` is False for all of them, because it marks a service that runs at a new number."""
     disabled = set(facts.disabled_names).difference(own.service for own in ports_in_use)
     without_tasks = _without_replicas(facts.services) | disabled
     ports = declared_ports(spec for spec in facts.services if spec.name not in without_tasks)
