@@ -44,6 +44,7 @@ WAITING = (
     "docker_swarm",
     "system/connections",
     "system/docs",
+    "commands/docker_api",
     "system/cluster",
     "host",
     "agent",
