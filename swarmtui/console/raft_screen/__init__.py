@@ -5,7 +5,7 @@ The live cluster, recordings, lessons and the lab all show this screen. Each mak
     picture    what is drawn; start here
     layout     arranges the parts for the size of the window, as `block`s
     logs       a row for each manager, with its log
-    rows       folds steps into the rows of the sequence diagram, which `messages` draws
+    rows/      turns steps into the rows of the sequence diagram, which `messages` draws
     details    the fields of the selected message, and the step's sentence
     cards      the managers' cards and their `variables`, in a large window
     signs      explains the symbols, for the pages of help

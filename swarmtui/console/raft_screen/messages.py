@@ -10,7 +10,8 @@ from swarmtui.console.drawing.sequence_diagram import Lifelines, marked_cells
 from swarmtui.console.model.exchange import Delivery, Exchange
 from swarmtui.console.raft_screen.block import Block
 from swarmtui.console.raft_screen.picture import RaftPicture
-from swarmtui.console.raft_screen.rows import Row, RowKind, flight_rows, past_rows
+from swarmtui.console.raft_screen.rows.of_picture import flight_rows, past_rows
+from swarmtui.console.raft_screen.rows.row import Row, RowKind
 from swarmtui.steps.words import brief_text
 
 MARGIN = 2  # for the mark of the selected row

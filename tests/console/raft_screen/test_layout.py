@@ -8,7 +8,7 @@ import pytest
 from swarmtui.console.drawing.ink import line_width, to_ascii
 from swarmtui.console.raft_screen.layout import draw_raft_screen
 from swarmtui.console.raft_screen.picture import Flight, RaftPicture
-from swarmtui.console.raft_screen.rows import past_rows
+from swarmtui.console.raft_screen.rows.of_picture import past_rows
 from swarmtui.steps.narration import narrate
 from swarmtui.steps.step import Message, MessageKind
 from tests.console.support.lab_steps import ELECTION, OVERWRITE, lab_history

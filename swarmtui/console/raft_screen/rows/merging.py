@@ -1,0 +1,93 @@
+"""Lets equal rows share one. A row is merged into the last row of its group, in one of two ways.
+
+It **joins** that row if it has other parties, so that a broadcast is one row:
+
+    n1 -> n2   AppendEntries        becomes    n1 -> n2, n3   AppendEntries
+    n1 -> n3   AppendEntries
+
+It **repeats** that row if it has the same parties, so that a pre-vote which gets nowhere does not fill the screen:
+
+    n1         starts a pre-vote    becomes    n1             starts a pre-vote, 2 times
+    n1 -> n2   PreVote                         n1 -> n2       PreVote, 2 times
+    n1         starts a pre-vote
+    n1 -> n2   PreVote
+
+A `number` counts rows from the top.
+"""
+
+from collections.abc import Iterable
+
+from swarmtui.console.raft_screen.rows.row import Group, Repeats, Row, RowKind
+from swarmtui.steps.step import Step
+
+
+class MergedRows:
+    """The rows so far. A row that joins moves up, but never above a row that it has to follow."""
+
+    def __init__(self) -> None:
+        self.rows: list[Row] = []
+        self._last_of_group: dict[Group, int] = {}
+        # The numbers of the rows that later steps have to follow.
+        self._last_fault = 0
+        self._last_of_node: dict[str, int] = {}
+        self._sending_of_message: dict[tuple[str, int], int] = {}
+
+    def add_step(self, step: Step, rows: Iterable[Row]) -> None:
+        earliest = self._earliest_row_for(step)
+        for row in rows:
+            number = self._add(row, earliest)
+            earliest = max(earliest, number)
+            if row.kind in (RowKind.FAULT, RowKind.HEAL):
+                self._last_fault = earliest
+        self._last_of_node[step.node] = earliest
+        for message in step.sent:
+            self._sending_of_message[message.key] = earliest
+
+    def _earliest_row_for(self, step: Step) -> int:
+        """A step follows the last fault, its node's last step, and the step that sent its message."""
+        sending = self._sending_of_message.pop(step.received.key, 0) if step.received is not None else 0
+        return max(self._last_fault, self._last_of_node.get(step.node, 0), sending)
+
+    def _add(self, row: Row, earliest: int) -> int:
+        """Merge or append a row, and return the number of the row that shows it."""
+        number = self._last_of_group.get(row.group)
+        if number is None:
+            return self._append(row)
+        earlier = self.rows[number]
+        has_other_parties = set(row.parties).isdisjoint(earlier.parties)
+        may_repeat = self._may_repeat(row, number)
+        if has_other_parties and (number >= earliest or may_repeat):  # a later round may reach another node
+            _join(earlier, row)
+        elif may_repeat:
+            _repeat(earlier, row)
+        else:
+            return self._append(row)
+        earlier.positions += row.positions
+        earlier.is_routine &= row.is_routine
+        return number
+
+    def _append(self, row: Row) -> int:
+        number = len(self.rows)
+        self.rows.append(row)
+        self._last_of_group[row.group] = number
+        return number
+
+    def _may_repeat(self, row: Row, number: int) -> bool:
+        match row.repeats:
+            case Repeats.NEVER:
+                return False
+            case Repeats.UNTIL_OTHER_ROW:
+                return all(other.repeats is not Repeats.NEVER for other in self.rows[number:])
+            case Repeats.UNTIL_FAULT:
+                return number >= self._last_fault
+
+
+def _join(earlier: Row, row: Row) -> None:
+    earlier.arrows += row.arrows
+    earlier.nodes += row.nodes
+
+
+def _repeat(earlier: Row, row: Row) -> None:
+    """Every party of a round comes again, so only the first one counts it."""
+    if row.parties[0] == earlier.parties[0]:
+        earlier.rounds += 1
