@@ -1,4 +1,8 @@
-"""Decides whether the holder of a port refuses a start, and with which remedy. `refusals` finds the holders."""
+"""Decides whether the holder of a port refuses a start, and with which remedy. `refusals` finds the holders.
+
+A caller is a program that may connect to a port. Ports move when `--free-ports` gives the project other numbers.
+A checkout is a copy of the same repository, such as a second Git worktree.
+"""
 
 from collections.abc import Mapping, Sequence
 
@@ -50,47 +54,62 @@ def describe_fixed_port(spec: ServiceSpec, port: int, project: LoadedProject) ->
 
 
 def judge_port_of_other_cluster(start: Start, taken: TakenPort) -> Evidence:
+    """For example, `web` depends on `db`, and another project's cluster publishes db's port."""
     cause = f"{taken}, and {describe_dependents(taken.service, taken.port, start.callers)}"
     remedy = other_cluster_advice(taken, start.services[taken.service], is_running=False, typed=start.options.typed)
-    return Evidence(taken.service, PortProblem(cause, remedy), may_lack_variables=True)
+    return Evidence(taken.service, PortProblem(cause, remedy, advises_free_ports=True), may_lack_variables=True)
 
 
 def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, ServiceSpec]) -> Evidence:
-    """`shared.service` has a setting that leads to another checkout. `services` are all of the project's."""
-    declared = declared_ports(services.values()) | {change.old: change.service for change in start.tcp_changes}
-    server = declared.get(shared.port) or shared.holder.bound_by
+    """For example, web's DATABASE_URL has port 5432, which another checkout holds. `services` are all of the file's."""
     checkout = f"the other checkout in {shared.holder.checkout}"
     cause = f"{shared.setting} has a port of {checkout}, so {shared.service} would use that checkout's data"
-    return Evidence(server, PortProblem(cause, _remedy_for_setting(start, shared, services, server, declared)))
+
+    service_of_port = declared_ports(services.values()) | {change.old: change.service for change in start.tcp_changes}
+    server = service_of_port.get(shared.port) or shared.holder.bound_by  # the service that the setting means
+    ports_of_server = [port for port, service in service_of_port.items() if service == server]
+    is_ours = server in services
+    is_port_undeclared = is_ours and shared.port not in service_of_port
+
+    if is_port_undeclared and ports_of_server:
+        # The file gives `db` port 5100, but it listens on its default, 5432.
+        edit = f"have {server} listen on $PORT, and put its port {ports_of_server[-1]} in {shared.setting}"
+        problem = _edit_and_move(start, cause, edit)
+    elif is_port_undeclared or shared.port in fixed_ports(services.values()):
+        # The file gives `db` no port, or "5432:5432". Neither can move.
+        edit = f"in the ports of {server}, {auto_port_hint(PortConfig(shared.port))}"
+        problem = _edit_and_move(start, cause, edit)
+    elif is_ours and not start.has_new_numbers:
+        # The file gives `db` port 5432, which can move.
+        problem = _move(start, cause)
+    else:
+        # The project has no such server, or its port has moved and the setting has not followed.
+        on_purpose = start.options.run_without_dependencies
+        problem = PortProblem(cause, f"change it, or use that server on purpose with: {on_purpose}")
+    return Evidence(server, problem)
 
 
-def _remedy_for_setting(
-    start: Start, shared: SharedPort, services: Mapping[str, ServiceSpec], server: str, declared: Mapping[int, str]
-) -> str:
-    """`server` is the service that the setting means, and `declared` names the service of each port of the file."""
-    then_move = "" if start.moves_ports else f"; then {start.free_ports_advice}"
-    is_chosen_by_program = server in services and shared.port not in declared  # such a port does not move
-    own_ports = [port for port, service in declared.items() if service == server]
-    if is_chosen_by_program and own_ports:  # the file has another port for it, which can move
-        return f"have {server} listen on $PORT, and put its port {own_ports[-1]} in {shared.setting}{then_move}"
-    if is_chosen_by_program or shared.port in fixed_ports(services.values()):  # no port of it can move yet
-        return f"in the ports of {server}, {auto_port_hint(PortConfig(shared.port))}{then_move}"
-    if server in services and not start.has_new_numbers:
-        return start.free_ports_advice
-    # The project has no such server, or the setting has not followed the move.
-    return f"change it, or use that server on purpose with: {start.options.run_without_dependencies}"
+def _move(start: Start, cause: str) -> PortProblem:
+    return PortProblem(cause, start.free_ports_advice, advises_free_ports=True)
+
+
+def _edit_and_move(start: Start, cause: str, edit: str) -> PortProblem:
+    if start.moves_ports:
+        return PortProblem(cause, edit)
+    return PortProblem(cause, f"{edit}; then {start.free_ports_advice}", advises_free_ports=True)
 
 
 def judge_bound_port(start: Start, taken: TakenPort, *, is_held_by_cluster: bool) -> Evidence:
+    """For example, `db` would bind port 5432 itself, and another server already listens there."""
     callers = start.callers_by_dependency()[taken.service]
     cause = f"{taken}, so {join_names(callers)} would use that server"
     if not is_held_by_cluster:
-        remedy = f"stop it, or use it on purpose with: {_instead_of(taken.service, start)}"
+        problem = PortProblem(cause, f"stop it, or use it on purpose with: {_instead_of(taken.service, start)}")
     elif start.services[taken.service].task_template.is_container:
-        remedy = start.free_ports_advice
+        problem = _move(start, cause)
     else:
-        remedy = f"in the ports of {taken.service}, {auto_port_hint(PortConfig(taken.port))}"
-    return Evidence(taken.service, PortProblem(cause, remedy))
+        problem = PortProblem(cause, f"in the ports of {taken.service}, {auto_port_hint(PortConfig(taken.port))}")
+    return Evidence(taken.service, problem)
 
 
 def _instead_of(name: str, start: Start) -> str:
@@ -102,7 +121,10 @@ def _instead_of(name: str, start: Start) -> str:
 def judge_old_port(
     taken: TakenPort, callers: Sequence[str], *, refuses_callers: bool, lacks_env_file: bool
 ) -> Evidence | None:
-    """`callers` would stay behind at this port, which moves. A holder that refuses them does no harm."""
+    """For example, db's port moves, but `web` has 5432 in its code, where another server listens.
+
+    That does no harm if the holder is a cluster that refuses the callers' connections.
+    """
     if refuses_callers and not lacks_env_file:
         return None
     verb = "shows" if len(callers) == 1 else "show"
@@ -115,7 +137,10 @@ def judge_old_port(
 def judge_default_ports(
     start: Start, holders: Mapping[int, OtherCheckout], services: Mapping[str, ServiceSpec]
 ) -> list[Evidence]:
-    """A server with the same command would fail on the same port, and its callers would use the other checkout's."""
+    """For example, the other checkout's `db` listens on 5432, a port that the file does not mention.
+
+    Our `db` has the same command, so it would fail on that port, and its callers would use the other checkout's.
+    """
     found = []
     for port, holder in holders.items():
         spec = services.get(holder.bound_by)
@@ -130,11 +155,14 @@ def judge_default_ports(
 def judge_declared_ports(
     start: Start, holders: Mapping[int, OtherCheckout], ports: Mapping[int, str], env_file_problem: PortProblem | None
 ) -> list[Evidence]:
-    """A process may have the address in its code, or use a library's default. `ports` name their services."""
+    """Another checkout holds ports of the file. `ports` name their services.
+
+    Even without a setting for it, a process may have such a port in its code, or use a library's default.
+    """
     found = []
     for port, holder in holders.items():
         cause = f"the other checkout in {holder.checkout} has port {port} of {ports[port]}"
-        problem = PortProblem(f"{cause}, so this one's processes may use its servers", start.free_ports_advice)
+        problem = _move(start, f"{cause}, so this one's processes may use its servers")
         found.append(Evidence(ports[port], problem))
         if env_file_problem is not None:
             found.append(Evidence(ports[port], env_file_problem, may_lack_variables=True))

@@ -1,5 +1,6 @@
 """Decides which of the file's ports are meant for the project's own services. It does no I/O.
 
+The hosts of other clusters read the result, and refuse this project's tasks at those ports (`markers.own_ports`).
 The user asks for another server by scaling its service to 0. That lasts until the service is scaled up or reset.
 A service of an inactive profile has no port either, unless it runs or the project's ports have moved.
 """
@@ -16,56 +17,73 @@ from swarmtui.objects.specs import ServiceSpec, replicas_of
 
 
 class OwnPortFacts(Struct, frozen=True, kw_only=True):
-    earlier: OwnPorts
+    earlier: OwnPorts  # what the last `up` recorded
     is_running: bool  # the cluster, before this command
     services: Sequence[ServiceSpec]  # all of the project's files
-    selected_names: Collection[str]
+    selected_names: Collection[str]  # the services that this command starts
     disabled_names: Collection[str] = ()  # the services of inactive profiles
     scaled_to_zero: Collection[str] = ()  # as `scaled_to_zero_after` returns them
-    moved: PortTable | None = None
+    moved: PortTable | None = None  # the new numbers, if `--free-ports` has moved the ports
 
 
 def scaled_to_zero_after(before: Iterable[str], selected: Iterable[ServiceSpec], options: UpOptions) -> set[str]:
     """Name the services that will have no replicas after this command. `before` names those that have none now.
 
-    `--scale` overrides the files, and they override `before`.
+    Each step overrides the ones above it.
     """
-    names = set(before).difference(options.reset)
-    names |= _without_replicas(selected)
-    names -= {name for name, replicas in options.scale if replicas}
-    return names | _named_with_zero(options)
+    names = {name for name in before if name not in options.reset}
+    names |= _zero_in_files(selected)
+    names -= _positive_in_options(options)
+    names |= _zero_in_options(options)
+    return names
 
 
 def choose_own_ports(facts: OwnPortFacts, options: UpOptions) -> OwnPorts:
-    # What only a file has scaled to 0 is not remembered, because the file may change.
-    remembered_zero = (set(facts.scaled_to_zero) - _without_replicas(facts.services)) | _named_with_zero(options)
+    """Return the record that replaces `facts.earlier`."""
+    zero_by_user = _zero_by_user(facts, options)
     ports_in_use = facts.earlier.ports if facts.is_running else ()
     if facts.moved is None:
         ports = _unmoved_ports(facts, ports_in_use)
     else:
         ports = _moved_ports(facts.moved, facts.selected_names, ports_in_use)
-    own_ports = tuple(own for own in ports if own.service not in remembered_zero)
-    return OwnPorts(own_ports, tuple(sorted(remembered_zero)))
+    own_ports = tuple(own for own in ports if own.service not in zero_by_user)
+    return OwnPorts(own_ports, tuple(sorted(zero_by_user)))
+
+
+def _zero_by_user(facts: OwnPortFacts, options: UpOptions) -> set[str]:
+    """Name the services that a command has scaled to 0. A 0 in a file is not remembered, since the file may change."""
+    zero_in_files = _zero_in_files(facts.services)
+    by_earlier_commands = {name for name in facts.scaled_to_zero if name not in zero_in_files}
+    return by_earlier_commands | _zero_in_options(options)
 
 
 def _unmoved_ports(facts: OwnPortFacts, ports_in_use: Iterable[OwnPort]) -> list[OwnPort]:
-    """`is_served` is False for all of them, because it marks a service that runs at a new number."""
-    disabled = set(facts.disabled_names).difference(own.service for own in ports_in_use)
-    without_tasks = _without_replicas(facts.services) | disabled
+    """Return the file's ports, except those of services that get no tasks."""
+    running_names = {own.service for own in ports_in_use}
+    disabled_and_idle = {name for name in facts.disabled_names if name not in running_names}
+    without_tasks = _zero_in_files(facts.services) | disabled_and_idle
     ports = declared_ports(spec for spec in facts.services if spec.name not in without_tasks)
-    return [OwnPort(port, name, is_served=False) for port, name in ports.items()]
+    return [OwnPort(port, name) for port, name in ports.items()]
 
 
 def _moved_ports(moved: PortTable, selected_names: Iterable[str], ports_in_use: Iterable[OwnPort]) -> list[OwnPort]:
-    """Return the old numbers, at which a program that has missed the move would reach another server."""
-    served = {*selected_names, *(own.service for own in ports_in_use if own.is_served)}
+    """Return the old numbers, at which a program that has missed the move would reach another server.
+
+    A port is served if its service runs at the new number: this command starts it, or an earlier one has.
+    """
+    served_before = (own.service for own in ports_in_use if own.is_served)
+    served = {*selected_names, *served_before}
     ports = {change.old: change.service for change in moved.tcp_changes}
     return [OwnPort(port, name, is_served=name in served) for port, name in ports.items()]
 
 
-def _without_replicas(services: Iterable[ServiceSpec]) -> set[str]:
+def _zero_in_files(services: Iterable[ServiceSpec]) -> set[str]:
     return {spec.name for spec in services if replicas_of(spec.mode) == 0}
 
 
-def _named_with_zero(options: UpOptions) -> set[str]:
+def _zero_in_options(options: UpOptions) -> set[str]:
     return {name for name, replicas in options.scale if not replicas}
+
+
+def _positive_in_options(options: UpOptions) -> set[str]:
+    return {name for name, replicas in options.scale if replicas}

@@ -20,19 +20,23 @@ from swarmtui.util.git import in_main_worktree
 class PortProblem(Struct, frozen=True):
     cause: str
     remedy: str
+    advises_free_ports: bool = False  # the remedy is `--free-ports`, or ends with it
 
     def __str__(self) -> str:
         return f"{self.cause}; {self.remedy}"
 
 
-def join_problems(problems: Iterable[PortProblem], last_step: str) -> PortProblem:
-    """Return one line for each remedy, with its first cause. A remedy that ends with `last_step` comes last."""
+def join_problems(problems: Iterable[PortProblem], plain_free_ports: str) -> PortProblem:
+    """Return one line for each remedy, with its first cause. Those that advise `--free-ports` come last.
+
+    `plain_free_ports` is the remedy that advises nothing else. It is left out if another one ends with it.
+    """
     by_remedy: dict[str, PortProblem] = {}
     for problem in problems:
         by_remedy.setdefault(problem.remedy, problem)
-    if any(remedy != last_step and remedy.endswith(last_step) for remedy in by_remedy):
-        by_remedy.pop(last_step, None)
-    *earlier, last = sorted(by_remedy.values(), key=lambda problem: problem.remedy.endswith(last_step))
+    if any(problem.advises_free_ports and problem.remedy != plain_free_ports for problem in by_remedy.values()):
+        by_remedy.pop(plain_free_ports, None)
+    *earlier, last = sorted(by_remedy.values(), key=lambda problem: problem.advises_free_ports)
     return PortProblem("\n".join([*map(str, earlier), last.cause]), last.remedy)
 
 

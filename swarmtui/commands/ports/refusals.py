@@ -46,8 +46,8 @@ class _Finder(Struct, frozen=True):
 
     find: Callable[[Context, Start], Awaitable[list[Evidence]]]
     applies: Callable[[Start], bool] = lambda start: True
-    in_temporary: bool = False  # a temporary cluster has its own checks
-    with_no_deps: bool = False
+    in_temporary: bool = False  # most are skipped, because a temporary cluster has its own checks (`temporary`)
+    with_no_deps: bool = False  # most are skipped, because that option asks for a server outside the project
 
     def is_needed(self, start: Start) -> bool:
         if start.is_temporary:
@@ -62,12 +62,10 @@ async def find_port_problem(context: Context, start: Start) -> PortProblem | Non
     found = await _find_evidence(context, start)
     if not found:
         return None
-    # Every remedy that advises the option quotes `free_ports_advice`, which `join_problems` relies on too.
-    advises_free_ports = any(start.free_ports_advice in evidence.problem.remedy for evidence in found)
-    if advises_free_ports and not start.moves_ports:
+    if not start.moves_ports and any(evidence.problem.advises_free_ports for evidence in found):
         found += await _find_evidence(context, replace(start, moves_ports=True))
     problems = problems_to_report(found, missing_env_file(context, start.project))
-    return join_problems(problems, last_step=start.free_ports_advice)
+    return join_problems(problems, start.free_ports_advice)
 
 
 async def _find_evidence(context: Context, start: Start) -> list[Evidence]:
@@ -104,12 +102,13 @@ async def _shared_networks(context: Context, start: Start) -> list[Evidence]:
 
 
 async def _shared_settings(context: Context, start: Start) -> list[Evidence]:
+    """Find the variables and arguments that lead to another checkout's data."""
     shared_ports = await find_shared_ports(context, start.project, start.callers)
     return [judge_setting(start, shared, _all_by_name(start)) for shared in shared_ports if shared.may_change_data]
 
 
 async def _bound_dependencies(context: Context, start: Start) -> list[Evidence]:
-    """No node keeps a process from starting beside a port that swarmtui does not forward."""
+    """Find the dependencies that cannot bind their ports. swarmtui does not forward these, so callers would start."""
     dependencies = [start.services[name] for name in start.callers_by_dependency()]
     if start.moves_ports:  # only the ports that stay as they are
         dependencies = [spec for spec in dependencies if fixed_ports([spec])]
@@ -143,13 +142,15 @@ async def _callers_of_old_ports(context: Context, start: Start) -> list[Evidence
 
 
 async def _default_ports_of_other_checkouts(context: Context, start: Start) -> list[Evidence]:
+    """Probe the usual ports of servers, such as 5432, that the file does not mention."""
     services = _all_by_name(start)
-    ports = set(USUAL_PORTS.values()) - declared_ports(services.values()).keys() - start.old_ports().keys()
-    holders = await find_checkout_holders(context, start.project, ports)
+    mentioned_ports = {*declared_ports(services.values()), *start.old_ports()}
+    holders = await find_checkout_holders(context, start.project, set(USUAL_PORTS.values()) - mentioned_ports)
     return judge_default_ports(start, holders, services)
 
 
 async def _ports_of_other_checkouts(context: Context, start: Start) -> list[Evidence]:
+    """Probe the ports of the file."""
     assert start.project.file is not None
     disabled = start.project.file.disabled_services
     ports = declared_ports(spec for spec in all_services(start.project) if spec.name not in disabled)
@@ -163,6 +164,7 @@ def _all_by_name(start: Start) -> dict[str, ServiceSpec]:
 
 # All that are needed run, and their problems are printed in this order.
 _FINDERS = (
+    # A program that binds a taken port itself cannot run, whatever it depends on.
     _Finder(_unmovable_ports, lambda start: start.moves_ports, in_temporary=True, with_no_deps=True),
     # On a running cluster, `commands.apply` holds back the services whose dependency's port is taken.
     _Finder(
@@ -171,10 +173,13 @@ _FINDERS = (
         in_temporary=True,
         with_no_deps=True,
     ),
+    # On a network that two checkouts share, a service's name may lead to either.
     _Finder(_shared_networks, lambda start: start.project.has_containers, with_no_deps=True),
+    # Settings can be judged only once they have the numbers with which the programs will start.
     _Finder(_shared_settings, lambda start: not start.awaits_numbers),
     _Finder(_bound_dependencies),
     _Finder(_callers_of_old_ports, lambda start: start.moves_ports),
     _Finder(_default_ports_of_other_checkouts),
+    # Only processes matter here, because a container reaches its dependencies by name.
     _Finder(_ports_of_other_checkouts, lambda start: not start.moves_ports and bool(start.process_names)),
 )

@@ -17,7 +17,7 @@ from swarmtui.commands.ports.evidence import (
     judge_unmovable_port,
     problems_to_report,
 )
-from swarmtui.commands.ports.problems import PortProblem
+from swarmtui.commands.ports.problems import PortProblem, join_problems
 from swarmtui.commands.ports.start import Start
 from swarmtui.commands.ports.taken.other_checkouts import OtherCheckout, SharedPort
 from swarmtui.commands.ports.taken.port import TakenPort
@@ -74,6 +74,7 @@ def test_the_remedy_for_a_setting_depends_on_whether_its_port_can_move(spec, hol
     shared = SharedPort("web", "DATABASE_URL", 5432, holder, may_change_data=True)
     evidence = judge_setting(start, shared, start.services)
     assert (evidence.service, evidence.problem.remedy) == (service, remedy)
+    assert evidence.problem.advises_free_ports == remedy.endswith(FREE_PORTS)
 
 
 @pytest.mark.parametrize(
@@ -88,7 +89,8 @@ def test_the_remedy_for_a_setting_depends_on_whether_its_port_can_move(spec, hol
 def test_the_remedy_for_a_bound_port_depends_on_its_holder(template, verb, is_held_by_cluster, remedy):
     start = start_of(WEB, db(PortConfig(5432, 5432), template=template), verb=verb)
     problem = judge_bound_port(start, TAKEN, is_held_by_cluster=is_held_by_cluster).problem
-    assert problem == PortProblem("port 5432 of db is taken by another program, so web would use that server", remedy)
+    cause = "port 5432 of db is taken by another program, so web would use that server"
+    assert problem == PortProblem(cause, remedy, advises_free_ports=remedy == FREE_PORTS)
 
 
 @pytest.mark.parametrize(
@@ -137,3 +139,16 @@ def test_a_missing_env_file_replaces_only_what_it_may_have_caused(may_lack_varia
     found = [Evidence("db", PortProblem("taken", ""), may_lack_variables), Evidence("web", PortProblem("other", ""))]
     problems = problems_to_report(found, PortProblem("no .env", "copy it") if lacks_env_file else None)
     assert [problem.cause for problem in problems] == causes
+
+
+@pytest.mark.parametrize(
+    ("remedies", "printed"),
+    [
+        (["edit", "edit"], ["edit"]),
+        ([FREE_PORTS, "edit"], ["edit", FREE_PORTS]),
+        ([FREE_PORTS, f"edit; then {FREE_PORTS}", "stop it"], ["stop it", f"edit; then {FREE_PORTS}"]),
+    ],
+)
+def test_each_remedy_is_printed_once_and_the_move_comes_last(remedies, printed):
+    problems = [PortProblem("taken", remedy, advises_free_ports=FREE_PORTS in remedy) for remedy in remedies]
+    assert str(join_problems(problems, FREE_PORTS)).splitlines() == [f"taken; {remedy}" for remedy in printed]

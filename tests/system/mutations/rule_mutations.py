@@ -68,7 +68,7 @@ MUTATIONS = (
         name="a-running-profile-loses-its-port",
         rule="a running service of an inactive profile keeps its port",
         file="swarmtui/commands/ports/own_port_rules.py",
-        old=".difference(own.service for own in ports_in_use)",
+        old=" if name not in running_names",
         new="",
         tests=("tests/commands/ports/test_own_port_rules.py",),
     ),
