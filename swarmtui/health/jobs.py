@@ -7,7 +7,7 @@ from msgspec import Struct
 
 from swarmtui.objects.dependencies import waits_for_port
 from swarmtui.objects.jobs import JobRun, is_of_current_run, is_run_requested, job_status_of
-from swarmtui.objects.records import Service, Task
+from swarmtui.objects.records import JobStatus, Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import EXITS_MIN, CrashLoop, failure_hint, find_crash_loop
 from swarmtui.objects.states import TaskCause, TaskState
@@ -34,11 +34,11 @@ def judge_job(service: Service, run: JobRun, tasks: Iterable[Task], *, was_stopp
     # Until the leader has seen the latest spec and started any requested run, the status is of an earlier run.
     if status.spec_version != service.spec_version or is_run_requested(service):
         return JobState.UNFINISHED
-    was_started_by_user = status.ordered_by == service.spec_version
-    waits_for_schedule = service.schedule and status.next_at and not was_started_by_user
-    is_held_up = status.is_running and _is_held_up(service, tasks)  # such a run is awaited, to report what holds it up
-    if waits_for_schedule and not is_held_up:
-        return JobState.SCHEDULED
+    if _waits_for_schedule(service, status):
+        # A scheduled run is not awaited, unless it is held up. Then the wait goes on, to report the reason.
+        is_held_up = status.is_running and _is_held_up(service, tasks)
+        if not is_held_up:
+            return JobState.SCHEDULED
     # A scheduled job is done only once its next run is planned.
     if run.is_over and (not service.schedule or status.next_at > 0):
         return JobState.DONE
@@ -68,12 +68,27 @@ def may_be_stalled(run: JobRun, *, is_stale: bool) -> bool:
     return is_stale or not any(task.status.state >= TaskState.STARTING for task in run.active)
 
 
+def _waits_for_schedule(service: Service, status: JobStatus) -> bool:
+    """Whether the next run is planned, and the latest one was not requested by a command.
+
+    `ordered_by` is the version of the spec with which a command requested the run, or 0 for a scheduled run.
+    """
+    was_requested = status.ordered_by == service.spec_version
+    return bool(service.schedule) and bool(status.next_at) and not was_requested
+
+
 def _is_held_up(service: Service, all_tasks: Iterable[Task]) -> bool:
-    """Whether the current run has had to wait for a port, and no successor of a waiting task has started yet."""
+    """Whether a task of the current run waits for a dependency's port, or has only just stopped waiting.
+
+    A command ends such a wait by withdrawing the task, and the leader then creates a successor.
+    """
     tasks = [task for task in all_tasks if task.service_id == service.id and is_of_current_run(task, service)]
-    kept = [task for task in tasks if task.status.cause != TaskCause.WITHDRAWN]
-    is_replacing = len(kept) < len(tasks) and all(task.status.state < TaskState.STARTING for task in kept)
-    return is_replacing or any(map(waits_for_port, kept))
+    remaining = [task for task in tasks if task.status.cause != TaskCause.WITHDRAWN]
+    if any(map(waits_for_port, remaining)):
+        return True
+    has_withdrawn_task = len(remaining) < len(tasks)
+    has_started = any(task.status.state >= TaskState.STARTING for task in remaining)
+    return has_withdrawn_task and not has_started
 
 
 def _find_endless_retries(service: Service, slots: Sequence[SlotAccount]) -> CrashLoop | None:

@@ -9,7 +9,7 @@ from swarmtui.agent.task.volumes import volume_variable, writable_volumes
 from swarmtui.commands.apply.inputs import SecondWriter
 from swarmtui.commands.apply.possible_writers import newly_common
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.interactive.one_off import Project
+from swarmtui.commands.interactive.one_off import first_node_environment
 from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.datadir.markers.shared_volumes import SharedVolumes
 from swarmtui.engine.api import Engine
@@ -27,16 +27,30 @@ async def find_common_data(
     `present` is the spec with which the service runs now, if it does. Data that it already writes to is skipped, and so
     is data that the files allow to be `shared`.
     """
-    new = service.task_template
-    new_volumes = _process_volumes(new)
+    of_processes = _common_to_processes(shared, old, service, present)
+    of_containers = await _common_to_containers(context, shared, old, service, present)
+    return [*of_processes, *of_containers]
+
+
+def _common_to_processes(
+    shared: SharedVolumes, old: TaskSpec, service: ServiceSpec, present: TaskSpec | None
+) -> list[SecondWriter]:
+    """Each of these counts as a database, because a process has no image or mount point to show what it stores."""
+    new_volumes = _process_volumes(service.task_template)
     allowed_keys = set(map(volume_variable, shared.allowed))
     keys = newly_common(_process_volumes(old), new_volumes, _process_volumes(present), allowed_keys)
-    second_writers = [SecondWriter(service.name, "volume", new_volumes[key], is_database=True) for key in keys]
+    return [SecondWriter(service.name, "volume", new_volumes[key], is_database=True) for key in keys]
 
+
+async def _common_to_containers(
+    context: Context, shared: SharedVolumes, old: TaskSpec, service: ServiceSpec, present: TaskSpec | None
+) -> list[SecondWriter]:
+    new = service.task_template
     cluster = context.cluster
-    env = Project(cluster.directory.parent, "", cluster.manifest, {}).task_environment(context.place.environment)
+    env = first_node_environment(cluster.directory.parent, cluster.manifest, context.place.environment)
     old_mounts = _written_mounts(old, env)
     new_mounts = _written_mounts(new, env)
+    second_writers = []
     for place in newly_common(old_mounts, new_mounts, _written_mounts(present, env), shared.allowed):
         if isinstance(place, Path) and is_shared_directory(env, shared, place):
             continue
@@ -49,7 +63,10 @@ async def find_common_data(
 
 
 async def _holds_database(context: Context, env: TaskEnvironment, mount: Mount, writers: list[tuple[str, str]]) -> bool:
-    """Whether the mount seems to hold a database. `writers` has the image and the mount's target of each container."""
+    """Whether the mount seems to hold a database. `writers` has the image and the mount's target of each container.
+
+    The engine is asked about the images and the volume's files only if the targets and the directory show no sign.
+    """
     directory = real_path(mount.source, env) if mount.type is MountType.BIND else None
     if find_database_sign([MountPoint(target) for _, target in writers], directory):
         return True

@@ -10,6 +10,7 @@ from swarmtui.commands.selection.files import find_project_files, with_override
 from swarmtui.commands.selection.project import select_files_of
 from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.commands.selection.variables import EnvFiles
+from swarmtui.datadir.host_info import host_environment
 from swarmtui.datadir.markers.given.record import Reading
 from swarmtui.project.cluster_file import ClusterFile
 
@@ -27,6 +28,11 @@ def read_again(context: Context, reading: Reading, files: tuple[Path, ...], shel
     choice = Choice(services=reading.named_services, no_deps=reading.no_deps, may_be_empty=True)
     manifest = context.cluster.manifest
     return read_project_files(project, choice, manifest.name, existing=manifest)
+
+
+def live_variables(context: Context, directory: Path) -> dict[str, str]:
+    """Return the variables of this command's shell, and else those with which the host was started."""
+    return {**host_environment(directory), **context.place.environment}
 
 
 def current_files(context: Context, reading: Reading) -> tuple[Path, ...]:

@@ -1,10 +1,14 @@
-"""Finds what has changed since `up`, for `status --wait`. This gathers the facts, and `differences` judges them."""
+"""Finds what has changed since `up`, for `status --wait`. This gathers the facts, and `differences` judges them.
 
-import os
+Each `up` records a reading: its files, its options, and the services that it applied. The files are read again in the
+same way, with the variables of that `up`, so that the answer does not depend on the shell in which `status` runs.
+"""
+
 from collections.abc import Collection, Mapping
 from pathlib import Path
 
 from swarmtui.commands.apply.changed_mounts import find_changed_mounts, mounts_to_apply
+from swarmtui.commands.apply.changed_values import find_changed_values
 from swarmtui.commands.apply.differences import (
     Comparison,
     Unapplied,
@@ -13,24 +17,18 @@ from swarmtui.commands.apply.differences import (
     find_differences,
     find_outdated_without_file,
 )
-from swarmtui.commands.apply.facts import read_snapshot
 from swarmtui.commands.apply.outdated_processes import find_outdated_processes
-from swarmtui.commands.apply.readings import STAND_IN, current_files, read_again
+from swarmtui.commands.apply.readings import current_files, live_variables, read_again
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.loading.shell import shell_of_cluster
 from swarmtui.commands.query.views import TableSnapshot, fetch
-from swarmtui.commands.resources.secrets import non_external_sources, plan_value
 from swarmtui.commands.selection.files import with_override
 from swarmtui.commands.selection.project import select_files_of
-from swarmtui.datadir.host_info import host_environment
 from swarmtui.datadir.markers.given.file import read_readings
-from swarmtui.datadir.markers.given.record import Reading
 from swarmtui.datadir.markers.given.withheld import withheld_names
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Service
-from swarmtui.project.cluster_file import ClusterFile
-from swarmtui.project.compose.secrets import ValueSource
 
 
 async def find_unapplied(context: Context, names: Collection[str]) -> str:
@@ -56,7 +54,7 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
             file = read_again(context, reading, files, shell)
         except CommandFailed as error:
             return f"the project's files are not applied: {error}"
-        changed_values = await _changed_values(context, reading, file, judged_names)
+        changed_values = await find_changed_values(context, reading, file, judged_names)
         if differences := find_differences(comparison, reading, file, changed_values):
             files_to_name = () if _plain_up_reads(context, files) else files
             command = command_to_repeat(reading, files_to_name, directory.parent, context.place.working_directory)
@@ -65,14 +63,14 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
 
 
 def _plain_up_reads(context: Context, files: tuple[Path, ...]) -> bool:
-    """Whether these are the default files, and also the cluster's own. Otherwise an `up` without -f is refused."""
+    """Whether an `up` without -f would read these files, and not be refused for differing from the cluster's."""
     selection = select_files_of(context, context.cluster.directory)
-    if files != selection.defaults:
+    files_of_directory = selection.defaults
+    files_of_cluster = selection.files
+    if files != files_of_directory:
         return False
-    kept = selection.files
-    if files == kept:
-        return True
-    return len(kept) == 1 and files == with_override(kept[0])
+    has_gained_override = len(files_of_cluster) == 1 and files == with_override(files_of_cluster[0])
+    return files == files_of_cluster or has_gained_override
 
 
 def _is_judged(service: Service, names: Collection[str]) -> bool:
@@ -82,42 +80,13 @@ def _is_judged(service: Service, names: Collection[str]) -> bool:
 
 
 def _shell_with_secrets(context: Context, directory: Path) -> dict[str, str]:
-    """Return the cluster's shell. The files may also use the variables of secrets, which are not saved with it."""
+    """Return the variables that `up` saved. It saves none that holds a secret, so those are added."""
     saved = shell_of_cluster(context, directory)
-    others = _present_variables(context, directory)
+    live = live_variables(context, directory)
     if not saved:
-        return others
-    return {name: others[name] for name in withheld_names(directory) if name in others} | dict(saved)
-
-
-def _present_variables(context: Context, directory: Path) -> dict[str, str]:
-    """Return the variables of this command's shell, and else those with which the host was started."""
-    return {**host_environment(directory), **context.place.environment}
-
-
-async def _changed_values(context: Context, reading: Reading, file: ClusterFile, names: Collection[str]) -> list[str]:
-    """Name the secrets and configs whose value has changed in the files."""
-    specs = (spec for spec in file.services.values() if spec.name in names)
-    sources = [source for source in non_external_sources(specs, file.sources) if _is_in_files(context, source)]
-    sources = [source for source in sources if not _depends_on_stand_in(source, reading)]
-    if not sources:
-        return []
-    tables = await read_snapshot(context, file)
-    return [f"{source.kind} {source.name}" for source in sources if plan_value(context, source, tables)]
-
-
-def _depends_on_stand_in(source: ValueSource, reading: Reading) -> bool:
-    """Whether the value has the text that replaces a secret's variable, so that it cannot be compared."""
-    if not reading.secret_variables or source.file or source.content is None:
-        return False
-    return STAND_IN in source.content
-
-
-def _is_in_files(context: Context, source: ValueSource) -> bool:
-    """Whether the value comes from a regular file or from `.env`. That of a shell's variable is not saved."""
-    if source.file:
-        return os.path.isfile(source.file)
-    return source.content is not None and source.variable not in _present_variables(context, context.cluster.directory)
+        return live
+    secrets = {name: live[name] for name in withheld_names(directory) if name in live}
+    return secrets | dict(saved)
 
 
 def _outdated_processes(

@@ -25,7 +25,7 @@ from swarmtui.commands.docker_api.reads import read_tables
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
-from swarmtui.commands.interactive.one_off import Project
+from swarmtui.commands.interactive.one_off import first_node_environment
 from swarmtui.commands.resources.cluster_networks import Network, cluster_networks
 from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.docker_swarm.fields import JsonFields
@@ -157,7 +157,7 @@ async def _create_in_engine(context: Context, request: HttpRequest, network: Net
         raise ApiError(f"network {network.name} not manually attachable", HTTPStatus.FORBIDDEN)
     manifest = context.cluster.manifest
     directory = context.cluster.directory
-    env = Project(directory.parent, "", manifest, {}).task_environment(context.place.environment)
+    env = first_node_environment(directory.parent, manifest, context.place.environment)
     try:
         async with connect_to_engine(_find_engine(context, request)) as engine, cluster_lock(env):
             created = await ensure_network(engine, network.spec, manifest, network.stack, fix_subnet=True)

@@ -18,16 +18,12 @@ from swarmtui.objects.stacks import prefix_of, stack_of
 
 @attrs.frozen
 class InEngine:
-    """The volumes in the engine that a mount's name could mean.
+    """The volumes in the engine that a mount's name, such as `data`, could mean."""
 
-    `full_name` is the name that the cluster's volume has or would get, and `owner_stack` the stack in its labels. A
-    plain volume has exactly the mount's name.
-    """
-
-    full_name: str
-    has_cluster_volume: bool
-    has_plain_volume: bool
-    owner_stack: str = ""
+    full_name: str  # of the cluster's volume for `data`, which the engine has or would get
+    has_cluster_volume: bool  # the engine has that volume
+    has_plain_volume: bool  # the engine has a volume called exactly `data`
+    owner_stack: str = ""  # in the labels of the cluster's volume
 
     def is_ambiguous(self, name: str) -> bool:
         """Whether the engine has a volume called `name` that is not the cluster's volume for that name."""
@@ -43,16 +39,25 @@ class VolumeChoice(Struct, frozen=True):
 def choose_volume(
     mount: Mount, stack: str, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
 ) -> VolumeChoice:
-    """Decide on a named volume that is not marked as external. `is_engines_volume` explains the mounts."""
+    """Decide on a named volume that is not marked as external.
+
+    `old_mounts` are the service's current mounts, and `all_mounts` those of all services. `in_engine` is None if the
+    engine did not answer.
+    """
     is_new = mount not in old_mounts
     was_external = any(other.external and other.source == mount.source for other in old_mounts)
     if is_owned_by_stack(mount, stack) and not was_external:
-        if is_new and in_engine is not None and in_engine.is_ambiguous(mount.source):
-            return VolumeChoice(warning=_describe_choice(mount, in_engine))
-        return VolumeChoice()
+        return _as_stack_volume(mount, in_engine, is_new=is_new)
     if is_new and is_engines_volume(mount, old_mounts, all_mounts, in_engine):
         return VolumeChoice(is_external=True)
     return _as_cluster_volume(mount, stack, in_engine, is_new=is_new)
+
+
+def _as_stack_volume(mount: Mount, in_engine: InEngine | None, *, is_new: bool) -> VolumeChoice:
+    """Give the cluster a stack's volume, with a warning if the engine has another one of that name."""
+    if is_new and in_engine is not None and in_engine.is_ambiguous(mount.source):
+        return VolumeChoice(warning=_describe_choice(mount, in_engine))
+    return VolumeChoice()
 
 
 def _as_cluster_volume(mount: Mount, stack: str, in_engine: InEngine | None, *, is_new: bool) -> VolumeChoice:
@@ -60,11 +65,13 @@ def _as_cluster_volume(mount: Mount, stack: str, in_engine: InEngine | None, *, 
     if in_engine is None:
         warning = f"the engine did not answer, so {mount.source} is a volume of this cluster"
         return VolumeChoice(warning=warning if is_new else "")
-    suggests_engines = in_engine.has_plain_volume or not mount.source.startswith(prefix_of(stack))
-    if in_engine.full_name == mount.source or not suggests_engines:
+    full_name = in_engine.full_name
+    if full_name == mount.source:
+        return VolumeChoice()  # the engine's volume of this name is the cluster's, so there are no two to confuse
+    may_mean_engines = in_engine.has_plain_volume or not mount.source.startswith(prefix_of(stack))
+    if not may_mean_engines:
         return VolumeChoice()
     # The user may believe that the volume is external, and so safe from `down --volumes`.
-    full_name = in_engine.full_name
     advice = f"to switch, remove the services that use it, copy its data and run: docker volume rm {full_name}"
     return VolumeChoice(warning=f"{_describe_choice(mount, in_engine)}; {advice}", volume_to_keep=full_name)
 
@@ -79,9 +86,8 @@ def is_engines_volume(
 ) -> bool:
     """Whether a volume that no stack owns is the engine's.
 
-    An earlier choice for the same name stands: first that in `old_mounts`, the service's current mounts, and then that
-    in `all_mounts`, the mounts of all services. Without one, it is the engine's unless the cluster has such a volume.
-    `in_engine` is None if the engine did not answer.
+    An earlier choice for the same name stands: first the service's own, and then that of any service. Without one, it
+    is the engine's unless the cluster has such a volume.
     """
     for mounts in (old_mounts, all_mounts):
         same_volume = [other for other in mounts if is_named_volume(other) and other.source == mount.source]

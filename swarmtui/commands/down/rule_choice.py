@@ -1,4 +1,8 @@
-"""Decides which rules a `down --volumes` or an `rm` follows, from what `rules` could read. It does no I/O."""
+"""Decides which rules a `down --volumes` or an `rm` follows, from what `rules` could read. It does no I/O.
+
+In a Compose project, only the volumes that the files use are deleted. Elsewhere the command is a full reset: it deletes
+every volume that the cluster created and that no file protects.
+"""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -31,31 +35,32 @@ class RuleChoice(Struct, frozen=True):
 
 
 def choose_rules(files: ValidFiles | InvalidFiles | None, *, is_full_reset: bool) -> RuleChoice:
-    """`files` is None if the project has none. Then nothing is protected, unless it was a Compose project."""
+    """`files` is None if the project has none."""
     match files:
         case None:
+            # The files of a Compose project may have protected any volume.
             return RuleChoice(Rules(is_full_reset=True) if is_full_reset else UNKNOWN_FILES)
         case ValidFiles():
+            # `-f other.yaml` must not delete what `compose.yaml` protects.
             protected = files.protected_by_defaults.union(files.rules.protected or ())
             return RuleChoice(attrs.evolve(files.rules, is_full_reset=is_full_reset, protected=protected))
         case InvalidFiles():
-            # The cluster must stay deletable, so these rules keep whatever the files might protect.
-            rules = Rules(is_full_reset=is_full_reset, protected=None)
+            # These rules keep whatever the files might protect, so they are safe if the command goes on.
+            rules = attrs.evolve(UNKNOWN_FILES, is_full_reset=is_full_reset)
             if is_full_reset or files.is_cluster_named or files.lacks_only_variables:
                 return RuleChoice(rules, warning=files.error)
             return RuleChoice(rules, refusal=files.error)
 
 
-def deletes_unused_volumes(
+def needs_full_reset(
     cluster: Manifest, files: Sequence[Path], defaults: Sequence[Path], *, starts_with_procfile: bool
 ) -> bool:
-    """Whether `down --volumes` is a full reset, as it is outside Compose projects.
-
-    A Procfile beside a Compose file counts as a Compose project, because either may have created the volumes.
-    A first file that is neither YAML nor, by its text, a Procfile is a cluster file.
-    """
+    """Whether the project is not a Compose project. `files` are the command's, and `defaults` the directory's."""
     if not files:
-        return not cluster.compose_project and not is_yaml(cluster.cluster_file)
-    has_compose_file = any(is_yaml(path.name) for path in (*files, *defaults))
+        was_compose_project = bool(cluster.compose_project) or is_yaml(cluster.cluster_file)
+        return not was_compose_project
     starts_with_cluster_file = not is_yaml(files[0].name) and not starts_with_procfile
-    return starts_with_cluster_file or not has_compose_file
+    if starts_with_cluster_file:
+        return True
+    # A Procfile beside a Compose file counts as a Compose project, because either may have created the volumes.
+    return not any(is_yaml(path.name) for path in (*files, *defaults))

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from swarmtui.agent.task.volumes import used_volumes
 from swarmtui.commands.down.plan import Rules
-from swarmtui.commands.down.rule_choice import InvalidFiles, ValidFiles, choose_rules, deletes_unused_volumes
+from swarmtui.commands.down.rule_choice import InvalidFiles, ValidFiles, choose_rules, needs_full_reset
 from swarmtui.commands.down.volumes import volume_directories
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -37,7 +37,7 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
     """Return the rules, and an error in the files that is a reason to refuse the command, or ""."""
     if not (context.place.selector or context.place.project.name):  # else COMPOSE_FILE may be another project's
         selection = files_in_compose(context, selection, cluster)
-    is_full_reset = deletes_unused_volumes(
+    is_full_reset = needs_full_reset(
         cluster, selection.files, selection.defaults, starts_with_procfile=_starts_with_procfile(selection)
     )
     choice = choose_rules(_read_files(context, selection, cluster), is_full_reset=is_full_reset)

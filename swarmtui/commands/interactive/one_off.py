@@ -63,6 +63,11 @@ class Project:
         return TaskEnvironment(manifest, node, directory, shell, self.secret_variables)
 
 
+def first_node_environment(base: Path, manifest: Manifest | None, shell: Mapping[str, str]) -> TaskEnvironment:
+    """Return what a task of the first node would use to find its volumes and networks. `base` holds `.swarmtui/`."""
+    return Project(base, file="", manifest=manifest, addresses={}).task_environment(shell)
+
+
 def command_as_user(user: str, command: Sequence[str]) -> tuple[str, ...]:
     """Wrap a command to run as `user`, if this process may switch users. Raises CannotRun."""
     try:

@@ -7,7 +7,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import MountType
-lazy from swarmtui.commands.interactive.one_off import Project
+lazy from swarmtui.commands.interactive.one_off import first_node_environment
 lazy from swarmtui.commands.resources.declared_volumes import find_volume_problems
 
 
@@ -22,5 +22,5 @@ async def find_declared_volume_problems(
     }
     if not mounts:
         return [], []
-    env = Project(project, "", manifest, {}).task_environment(context.place.environment)
+    env = first_node_environment(project, manifest, context.place.environment)
     return await find_volume_problems(context, mounts.values(), env)

@@ -10,7 +10,7 @@ from swarmtui.commands.down.rule_choice import (
     RuleChoice,
     ValidFiles,
     choose_rules,
-    deletes_unused_volumes,
+    needs_full_reset,
 )
 from swarmtui.objects.manifest import Manifest
 
@@ -56,5 +56,5 @@ def test_unused_volumes_are_deleted_only_outside_compose_projects(files, default
     manifest = Manifest(id="id", name="shop", profile="", created_at=0.0, nodes=(), **cluster)
     paths = [Path(name) for name in files.split()]
     default_paths = [Path(name) for name in defaults.split()]
-    result = deletes_unused_volumes(manifest, paths, default_paths, starts_with_procfile=files == "Procfile")
+    result = needs_full_reset(manifest, paths, default_paths, starts_with_procfile=files == "Procfile")
     assert result == is_full_reset
