@@ -22,26 +22,37 @@ from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 lazy from swarmtui.commands.resources.declared_volumes import ask_engine
 
+type Images = Mapping[str, Mapping[str, Any] | None]  # as inspected, by name; None if the engine does not show one
+
+_WITHOUT_VOLUMES: Mapping[str, Any] = {}  # nothing is kept without evidence of an anonymous volume
+
 
 class DroppedMount(Struct, frozen=True):
     """A named volume or bind mount that the files no longer have."""
 
     service: Service
     mount: Mount
+    old_spec: ContainerSpec
     new_spec: ContainerSpec
 
-    def gets_anonymous_volume(self, image: Mapping[str, Any] | None) -> bool:
-        """False if the new spec has a source for that path. Without an image, every path counts as a `VOLUME`."""
-        target = normalize_target(self.mount.target)
-        return has_anonymous_volume(self.new_spec, image, lambda path: path == target)
+    def may_get_anonymous_volume(self) -> bool:
+        """Whether that is possible with any image. It is not if the new spec has a source for the mount's path."""
+        return has_anonymous_volume(self.new_spec, None, self._is_path)
+
+    def gets_anonymous_volume(self, images: Images) -> bool:
+        """A new image may be pulled only when its task starts. Until then the old one shows the `VOLUME` paths."""
+        image = images.get(self.new_spec.image) or images.get(self.old_spec.image) or _WITHOUT_VOLUMES
+        return has_anonymous_volume(self.new_spec, image, self._is_path)
+
+    def _is_path(self, path: str) -> bool:
+        return path == normalize_target(self.mount.target)
 
 
 async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: Iterable[Service]) -> ClusterFile:
     """Return the file with the dropped mounts that its services keep, and report them."""
     dropped_mounts = find_dropped_mounts(request, stored)
-    images = {}
-    for name in dict.fromkeys(dropped.new_spec.image for dropped in dropped_mounts):
-        images[name] = await ask_engine(context, methodcaller("image", name)) or {}
+    image_names = {spec.image for dropped in dropped_mounts for spec in (dropped.old_spec, dropped.new_spec)}
+    images = {name: await ask_engine(context, methodcaller("image", name)) for name in image_names}
     file, notes = keep_dropped_mounts(request, dropped_mounts, images)
     for note in notes:
         context.out.show(Note(note))
@@ -58,17 +69,18 @@ def find_dropped_mounts(request: ApplyRequest, stored: Iterable[Service]) -> lis
         renews_volumes = request.recreate.with_volumes and service.name in request.recreate.names
         if spec is None or renews_volumes or service.file_spec is None or not is_compose_container(spec.task_template):
             continue
-        for mount in service.file_spec.task_template.container_spec.mounts:
-            dropped = DroppedMount(service, mount, spec.task_template.container_spec)
-            if mount.source and dropped.gets_anonymous_volume(None):
+        old_spec = service.file_spec.task_template.container_spec
+        for mount in old_spec.mounts:
+            dropped = DroppedMount(service, mount, old_spec, spec.task_template.container_spec)
+            if mount.source and dropped.may_get_anonymous_volume():
                 found.append(dropped)
     return found
 
 
 def keep_dropped_mounts(
-    request: ApplyRequest, dropped_mounts: Iterable[DroppedMount], images: Mapping[str, Mapping[str, Any]]
+    request: ApplyRequest, dropped_mounts: Iterable[DroppedMount], images: Images
 ) -> tuple[ClusterFile, list[str]]:
-    """Return the file with the mounts that stay, and the notes for the user. `images` are inspected ones, by name.
+    """Return the file with the mounts that stay, and the notes for the user.
 
     A service keeps such a mount until `down` or `up -V`. As in Compose, `run` keeps none: tests whose files drop a
     volume must not work on its data.
@@ -77,7 +89,7 @@ def keep_dropped_mounts(
     services = dict(request.file.services)
     notes = []
     for dropped in dropped_mounts:
-        if not dropped.gets_anonymous_volume(images[dropped.new_spec.image]):
+        if not dropped.gets_anonymous_volume(images):
             continue
         name = dropped.service.name
         mount = dropped.mount

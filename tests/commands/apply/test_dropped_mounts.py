@@ -55,13 +55,13 @@ async def up(empty, run_command, tmp_path, monkeypatch, autojump_clock):
     """Run `up` with these keys in the service, and return its mounts' sources and the notes."""
 
     async def image(self, name, platform=""):
-        return {"Id": "sha256:1", "Config": {"Volumes": {"/data": {}}}}
+        return {"postgres": {"Id": "sha256:1", **IMAGES["postgres"]}, "plain": {"Id": "sha256:2"}}.get(name)
 
     run_command.environment["DOCKER_HOST"] = f"unix://{tmp_path}/no-engine"
     monkeypatch.setattr("swarmtui.engine.api.Engine.image", image)
 
-    async def run(keys: str, options: str = "") -> tuple[list[str], str]:
-        (tmp_path / "compose.yaml").write_text(f"services: {{db: {{image: postgres, {keys}}}}}\nvolumes: {{a: , b: }}")
+    async def run(keys: str, options: str = "", image: str = "postgres") -> tuple[list[str], str]:
+        (tmp_path / "compose.yaml").write_text(f"services: {{db: {{image: {image}, {keys}}}}}\nvolumes: {{a: , b: }}")
         items = (await run_command(f"up -d {options}")).items
         mounts = empty.cluster.service("db").spec.task_template.container_spec.mounts
         return [one.source for one in mounts], " ".join(one.text for one in items if isinstance(one, Note))
@@ -82,6 +82,15 @@ async def up(empty, run_command, tmp_path, monkeypatch, autojump_clock):
 async def test_a_dropped_mount_stays_only_in_the_place_of_an_anonymous_volume(up, before, after, options, sources):
     await up(f"volumes: ['{before}']")
     assert (await up(after, options))[0] == sources
+
+
+@pytest.mark.parametrize(
+    ("old_image", "new_image", "sources"),
+    [("postgres", "not-pulled", ["a"]), ("plain", "not-pulled", []), ("postgres", "plain", [])],
+)
+async def test_the_old_image_decides_only_until_the_new_one_is_pulled(up, old_image, new_image, sources):
+    await up("volumes: ['a:/data']", image=old_image)
+    assert (await up("", image=new_image))[0] == sources
 
 
 async def test_a_dropped_mount_stays_until_down(up, run_command):
