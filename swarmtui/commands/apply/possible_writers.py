@@ -48,9 +48,11 @@ def newly_common[Place](
 
 
 def _orphans_by_id(file: ClusterFile, stack: str, tables: TableSnapshot) -> dict[str, Service]:
-    # To a file outside the project, the project's services are not orphans, since it cannot remove them. But they use
-    # the same volumes, so they are checked too.
+    """Return the file's orphans, and also the services of the project's own files that it does not declare.
+
+    The second kind matters for a file outside the project. It cannot remove those services, but may use their volumes.
+    """
     declared = {*file.services, *file.inactive_services}
     undeclared = (service for service in tables.services if service.name not in declared)
-    of_project = (service for service in undeclared if is_from(service, stack, outside_file=""))
+    of_project = (service for service in undeclared if is_from(service, stack, outside_file=""))  # "": the project's
     return {service.id: service for service in (*find_orphans(tables.services, file, stack), *of_project)}

@@ -69,6 +69,7 @@ def _plain_up_reads(context: Context, files: tuple[Path, ...]) -> bool:
     files_of_cluster = selection.files
     if files != files_of_directory:
         return False
+    # `up` takes in a compose.override.yaml that was created after the cluster.
     has_gained_override = len(files_of_cluster) == 1 and files == with_override(files_of_cluster[0])
     return files == files_of_cluster or has_gained_override
 
@@ -83,7 +84,7 @@ def _shell_with_secrets(context: Context, directory: Path) -> dict[str, str]:
     """Return the variables that `up` saved. It saves none that holds a secret, so those are added."""
     saved = shell_of_cluster(context, directory)
     live = live_variables(context, directory)
-    if not saved:
+    if not saved:  # the state directory and the host are both unreadable, so nothing better is known
         return live
     secrets = {name: live[name] for name in withheld_names(directory) if name in live}
     return secrets | dict(saved)

@@ -46,7 +46,7 @@ def choose_volume(
     """
     is_new = mount not in old_mounts
     was_external = any(other.external and other.source == mount.source for other in old_mounts)
-    if is_owned_by_stack(mount, stack) and not was_external:
+    if is_owned_by_stack(mount, stack) and not was_external:  # a service keeps the engine's volume that has its data
         return _as_stack_volume(mount, in_engine, is_new=is_new)
     if is_new and is_engines_volume(mount, old_mounts, all_mounts, in_engine):
         return VolumeChoice(is_external=True)
@@ -61,13 +61,14 @@ def _as_stack_volume(mount: Mount, in_engine: InEngine | None, *, is_new: bool) 
 
 
 def _as_cluster_volume(mount: Mount, stack: str, in_engine: InEngine | None, *, is_new: bool) -> VolumeChoice:
-    """Give the cluster a volume that no stack owns, with a warning if the user may have meant the engine's."""
+    """Give the cluster any other volume, with a warning if the user may have meant the engine's."""
     if in_engine is None:
         warning = f"the engine did not answer, so {mount.source} is a volume of this cluster"
         return VolumeChoice(warning=warning if is_new else "")
     full_name = in_engine.full_name
     if full_name == mount.source:
         return VolumeChoice()  # the engine's volume of this name is the cluster's, so there are no two to confuse
+    # Inside a stack, a name without its prefix comes from `external` or `name` in the stack file.
     may_mean_engines = in_engine.has_plain_volume or not mount.source.startswith(prefix_of(stack))
     if not may_mean_engines:
         return VolumeChoice()
@@ -84,7 +85,7 @@ def is_owned_by_stack(mount: Mount, stack: str) -> bool:
 def is_engines_volume(
     mount: Mount, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
 ) -> bool:
-    """Whether a volume that no stack owns is the engine's.
+    """Whether a volume is the engine's, if no stack owns it or the service has had it as the engine's.
 
     An earlier choice for the same name stands: first the service's own, and then that of any service. Without one, it
     is the engine's unless the cluster has such a volume.

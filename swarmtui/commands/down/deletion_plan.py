@@ -60,9 +60,11 @@ def plan_deletion(target: DownTarget, record: ClusterRecord, volumes: Sequence[V
 
 
 def _engines_with_tags(target: DownTarget, record: ClusterRecord) -> Collection[str]:
-    """The record of a deleted cluster may be older than its first tag, so all its engines are searched."""
+    if target is DownTarget.COPY:
+        return ()  # they are the original's
     if target is DownTarget.CLUSTER:
         return record.image_engines
+    # The record of a deleted cluster may be older than its first tag, so all its engines are searched.
     return {*record.engines, *record.image_engines}
 
 
@@ -74,12 +76,14 @@ def _record_of_kept(
     protected = {volume.name for volume, reason in kept_volumes.items() if reason is KeepReason.PROTECTED}
     has_unreachable_engine = "" in names  # a volume without a name stands for all that such an engine may have
     if has_unreachable_engine:
-        names = {*record.adopted}
-        protected = {*protected, *record.kept}
+        adopted = dict(record.adopted)
+        protected.update(record.kept)
+    else:
+        adopted = {name: key for name, key in record.adopted.items() if name in names}
     return attrs.evolve(
         record,
         project=None if target is DownTarget.COPY else record.project,  # no cluster may take over the original's ID
         engines=tuple(sorted({volume.engine for volume in kept_volumes} - {""})),
         kept=tuple(sorted(protected)),
-        adopted={name: key for name, key in record.adopted.items() if name in names},
+        adopted=adopted,
     )

@@ -71,7 +71,7 @@ def refuse_other_files_for_run(context: Context, project: LoadedProject, options
         return
     last = read_given(directory).latest_up
     own = _describe_read_files(source, project.base)
-    undone = find_undone_files(last, own, project.base, project.env_file, names_files=source.selection.is_named)
+    undone = find_undone_files(last, own, project.base, project.env_file, has_f_option=source.selection.is_named)
     if undone.files or undone.env_files:
         raise CommandFailed(_describe_undone_files(context, project, undone, options.typed))
 

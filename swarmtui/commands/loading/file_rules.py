@@ -29,12 +29,18 @@ def files_to_keep(kept: KeptFiles, read: KeptFiles, *, is_new: bool, for_run: bo
     return kept
 
 
-def find_undone_files(last: LatestUp, run: LatestUp, base: Path, dot_env: Path, *, names_files: bool) -> UndoneFiles:
-    """Compare what a `run` reads with what the latest `up` has read. What the `run` names itself is on purpose."""
+def find_undone_files(
+    latest_up: LatestUp, run: LatestUp, base: Path, dot_env: Path, *, has_f_option: bool
+) -> UndoneFiles:
+    """Return what the latest `up` has named and a `run` does not read. `run` is described in the same form.
+
+    After `up -f a.yaml`, a plain `run` would update the running services from other files, and so undo `a.yaml`.
+    A `run` with its own -f or --env-file does that on purpose.
+    """
     files: tuple[Path, ...] = ()
-    if not names_files and not last.are_defaults and last.names != run.names:
-        files = absolute_paths(base, last.names)
-    env_files = absolute_paths(base, last.env_files)
+    if not has_f_option and not latest_up.are_defaults and latest_up.names != run.names:
+        files = absolute_paths(base, latest_up.names)
+    env_files = absolute_paths(base, latest_up.env_files)
     if run.env_files or env_files == (dot_env,):
         env_files = ()
     return UndoneFiles(files, env_files)

@@ -65,11 +65,11 @@ def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, Servi
     checkout = f"the other checkout in {shared.holder.checkout}"
     cause = f"{shared.setting} has a port of {checkout}, so {shared.service} would use that checkout's data"
 
-    service_of_port = declared_ports(services.values()) | {change.old: change.service for change in start.tcp_changes}
+    service_of_port = _service_of_port(start, services)
     server = service_of_port.get(shared.port) or shared.holder.bound_by  # the service that the setting means
     ports_of_server = [port for port, service in service_of_port.items() if service == server]
-    is_ours = server in services
-    is_port_undeclared = is_ours and shared.port not in service_of_port
+    is_server_in_file = server in services
+    is_port_undeclared = is_server_in_file and shared.port not in service_of_port
 
     if is_port_undeclared and ports_of_server:
         # The file gives `db` port 5100, but it listens on its default, 5432.
@@ -79,7 +79,7 @@ def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, Servi
         # The file gives `db` no port, or "5432:5432". Neither can move.
         edit = f"in the ports of {server}, {auto_port_hint(PortConfig(shared.port))}"
         problem = _edit_and_move(start, cause, edit)
-    elif is_ours and not start.has_new_numbers:
+    elif is_server_in_file and not start.has_new_numbers:
         # The file gives `db` port 5432, which can move.
         problem = _move(start, cause)
     else:
@@ -87,6 +87,11 @@ def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, Servi
         on_purpose = start.options.run_without_dependencies
         problem = PortProblem(cause, f"change it, or use that server on purpose with: {on_purpose}")
     return Evidence(server, problem)
+
+
+def _service_of_port(start: Start, services: Mapping[str, ServiceSpec]) -> dict[int, str]:
+    """Name the service of each port of the file. A port that has moved is listed with both numbers."""
+    return declared_ports(services.values()) | {change.old: change.service for change in start.tcp_changes}
 
 
 def _move(start: Start, cause: str) -> PortProblem:
@@ -123,7 +128,8 @@ def judge_old_port(
 ) -> Evidence | None:
     """For example, db's port moves, but `web` has 5432 in its code, where another server listens.
 
-    That does no harm if the holder is a cluster that refuses the callers' connections.
+    That does no harm if the holder is a cluster that refuses the callers' connections. But a missing `.env` is then
+    still reported, because it may be why they show no address.
     """
     if refuses_callers and not lacks_env_file:
         return None
@@ -164,6 +170,6 @@ def judge_declared_ports(
         cause = f"the other checkout in {holder.checkout} has port {port} of {ports[port]}"
         problem = _move(start, f"{cause}, so this one's processes may use its servers")
         found.append(Evidence(ports[port], problem))
-        if env_file_problem is not None:
+        if env_file_problem is not None:  # both are reported, because copying `.env` does not free the port
             found.append(Evidence(ports[port], env_file_problem, may_lack_variables=True))
     return found

@@ -2,7 +2,8 @@
 
 The hosts of other clusters read the result, and refuse this project's tasks at those ports (`markers.own_ports`).
 The user asks for another server by scaling its service to 0. That lasts until the service is scaled up or reset.
-A service of an inactive profile has no port either, unless it runs or the project's ports have moved.
+Unless the project's ports have moved, a service also has no port if its file gives it no replicas, or if its profile is
+inactive and it does not run.
 """
 
 from collections.abc import Collection, Iterable, Sequence
@@ -69,6 +70,7 @@ def _unmoved_ports(facts: OwnPortFacts, ports_in_use: Iterable[OwnPort]) -> list
 def _moved_ports(moved: PortTable, selected_names: Iterable[str], ports_in_use: Iterable[OwnPort]) -> list[OwnPort]:
     """Return the old numbers, at which a program that has missed the move would reach another server.
 
+    Every service that has moved is listed, even without tasks, because the user has asked for separate ports.
     A port is served if its service runs at the new number: this command starts it, or an earlier one has.
     """
     served_before = (own.service for own in ports_in_use if own.is_served)

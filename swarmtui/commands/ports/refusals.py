@@ -46,17 +46,23 @@ class _Finder(Struct, frozen=True):
 
     find: Callable[[Context, Start], Awaitable[list[Evidence]]]
     applies: Callable[[Start], bool] = lambda start: True
-    in_temporary: bool = False  # most are skipped, because a temporary cluster has its own checks (`temporary`)
-    with_no_deps: bool = False  # most are skipped, because that option asks for a server outside the project
+    # Most finders are skipped in two cases. These flags keep one.
+    in_temporary: bool = False  # a temporary cluster has its own checks, in `commands.temporary`
+    with_no_deps: bool = False  # in any other cluster, that option asks for a server outside the project
 
     def is_needed(self, start: Start) -> bool:
         if start.is_temporary:
             return self.in_temporary and self.applies(start)
-        return (self.with_no_deps or not start.options.no_deps) and self.applies(start)
+        if start.options.no_deps:
+            return self.with_no_deps and self.applies(start)
+        return self.applies(start)
 
 
 async def find_port_problem(context: Context, start: Start) -> PortProblem | None:
-    """Return every reason to refuse the command, also those that it would meet after the advised --free-ports."""
+    """Return the reasons to refuse the command, also those that it would meet after the advised --free-ports.
+
+    A call to a service that would not answer it is reported alone, before the finders run.
+    """
     if problem := find_unserved_call(context, start.project, start.callers):
         return problem
     found = await _find_evidence(context, start)
@@ -162,7 +168,7 @@ def _all_by_name(start: Start) -> dict[str, ServiceSpec]:
     return {spec.name: spec for spec in all_services(start.project)}
 
 
-# All that are needed run, and their problems are printed in this order.
+# All that are needed run. `join_problems` keeps this order, except that it puts the advice to move the ports last.
 _FINDERS = (
     # A program that binds a taken port itself cannot run, whatever it depends on.
     _Finder(_unmovable_ports, lambda start: start.moves_ports, in_temporary=True, with_no_deps=True),

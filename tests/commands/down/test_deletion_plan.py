@@ -43,7 +43,7 @@ def test_the_directory_is_deleted_only_if_it_is_this_clusters(target, has_own_re
     ("target", "removes_own_output", "forgets_cluster", "engines_with_tags"),
     [
         (DownTarget.CLUSTER, True, True, {"images"}),
-        (DownTarget.COPY, False, False, {"images", "engine", "earlier"}),
+        (DownTarget.COPY, False, False, set()),
         (DownTarget.DELETED, False, True, {"images", "engine", "earlier"}),
         (DownTarget.ABANDONED, False, True, {"images", "engine", "earlier"}),
     ],

@@ -34,7 +34,7 @@ def test_a_cluster_keeps_the_files_of_its_first_up(kept, read, command, is_repla
 
 
 @pytest.mark.parametrize(
-    ("last", "run", "names_files", "files", "env_files"),
+    ("last", "run", "has_f_option", "files", "env_files"),
     [
         (PLAIN, PLAIN, False, [], []),
         (LatestUp(), PLAIN, False, [], []),
@@ -47,7 +47,7 @@ def test_a_cluster_keeps_the_files_of_its_first_up(kept, read, command, is_repla
         (LatestUp(PLAIN.names, (".env",)), PLAIN, False, [], []),
     ],
 )
-def test_run_undoes_what_the_latest_up_has_named_unless_it_names_its_own(last, run, names_files, files, env_files):
-    undone = find_undone_files(last, run, BASE, BASE / ".env", names_files=names_files)
+def test_run_undoes_what_the_latest_up_has_named_unless_it_names_its_own(last, run, has_f_option, files, env_files):
+    undone = find_undone_files(last, run, BASE, BASE / ".env", has_f_option=has_f_option)
     assert list(undone.files) == [BASE / name for name in files]
     assert list(undone.env_files) == [BASE / name for name in env_files]

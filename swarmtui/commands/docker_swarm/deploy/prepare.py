@@ -5,13 +5,14 @@ All steps add their findings to one `DeployPlan`, and each needs what the earlie
     1. `_make_plan`         completes the stack file, with its stages, removals, secrets and images
     2. `_settle_specs`      asks docker for the specs, and adds the pins and labels that depend on them
     3. `_check_specs`       checks those specs, which no longer change
-    4. `_choose_unsent`     finds the services that are left alone, whose tasks are then not replaced
-    5. `_check_sent`        checks what matters only for the services that are sent
-    6. `_build_report`      describes the changes, so no later step may add one
-    7. `_check_resources`   checks the volumes and networks, partly by that report
+    4. `_choose_unsent`     finds the services that are left alone
+    5. `_check_sending`     checks what depends on whether a service is sent
+    6. `_settle_diffs`      notes that the unsent services keep their tasks
+    7. `_build_report`      describes the changes, so no later step may add one
+    8. `_check_resources`   checks the volumes and networks, partly by that report
 
 An error in the first step ends the deploy at once, because docker may be unable to read the stack file. An unset
-variable even ends that step, because the other checks would only report its consequences.
+variable even ends that step, unless the user accepts the risk: the other checks would only report its consequences.
 """
 
 from collections import defaultdict
@@ -133,15 +134,13 @@ async def prepare_deploy(
 async def _check_plan(
     inputs: _Inputs, arguments: Arguments, plan: DeployPlan, values: ValueChanges
 ) -> CheckedDeploy | None:
-    """Run steps 2 to 7. Return None if they find an error, or a hazard that the user has not accepted."""
+    """Run steps 2 to 8. Return None if they find an error, or a hazard that the user has not accepted."""
     project = inputs.project
     comparison, pins = await _settle_specs(inputs, arguments, plan, values)
     _check_specs(inputs, plan, comparison.preview)
-    # A service that needs only a pin gets it through the API, so the docker command does not send it.
-    unsent = _choose_unsent(project, plan, comparison).union(pins.only_pinned)
-    paused = await _check_sent(inputs, arguments, plan, comparison, unsent)
-    comparison = attrs.evolve(comparison, diffs=without_replacements(comparison.diffs, unsent))
-    plan.warnings += stopped_migration_warnings(plan, project.file, comparison.diffs, comparison.deployed)
+    unsent = _choose_unsent(project, plan, comparison, pins)
+    paused = await _check_sending(inputs, arguments, plan, comparison, unsent)
+    comparison = _settle_diffs(project, plan, comparison, unsent)
     report = _build_report(inputs.context, project, plan, comparison)
     await _check_resources(inputs.context.swarm, plan, comparison, pins, report)
     if _refusals(plan, arguments):
@@ -191,7 +190,15 @@ def _check_specs(inputs: _Inputs, plan: DeployPlan, preview: Preview) -> None:
     check_specs(plan, preview, version_numbers(inputs.context.swarm.api_version))
 
 
-async def _check_sent(
+def _choose_unsent(project: Translated, plan: DeployPlan, comparison: _Comparison, pins: DeployPins) -> set[str]:
+    """Return the services that `docker` does not send, and list the running jobs that the deploy waits for."""
+    running_jobs = find_running_jobs(plan, project.file, comparison.diffs, comparison.deployed)
+    plan.changes += [f"wait for the run of {name} that is under way" for name in sorted(running_jobs)]
+    # A service that needs only a pin gets it through the API.
+    return {*running_jobs, *find_unchanged(comparison.diffs), *pins.only_pinned}
+
+
+async def _check_sending(
     inputs: _Inputs, arguments: Arguments, plan: DeployPlan, comparison: _Comparison, unsent: Collection[str]
 ) -> list[str]:
     """Return the unsent services whose update stays paused."""
@@ -202,6 +209,15 @@ async def _check_sent(
     return await _check_earlier_updates(inputs.context.swarm, plan, comparison.diffs, comparison.deployed, unsent)
 
 
+def _settle_diffs(
+    project: Translated, plan: DeployPlan, comparison: _Comparison, unsent: Collection[str]
+) -> _Comparison:
+    """An unsent service keeps its tasks, even old ones. Step 5 needed to see those, to find the stalled updates."""
+    diffs = without_replacements(comparison.diffs, unsent)
+    plan.warnings += stopped_migration_warnings(plan, project.file, diffs, comparison.deployed)
+    return attrs.evolve(comparison, diffs=diffs)
+
+
 async def _check_resources(
     swarm: DockerSwarm, plan: DeployPlan, comparison: _Comparison, pins: DeployPins, report: DeployReport
 ) -> None:
@@ -209,13 +225,6 @@ async def _check_resources(
     check_volume_subpaths(plan, preview.specs, report.services)
     check_networks(plan, preview.created)
     await check_volumes(swarm, plan, pins.plan, preview, comparison.diffs, comparison.deployed)
-
-
-def _choose_unsent(project: Translated, plan: DeployPlan, comparison: _Comparison) -> set[str]:
-    """Return the services that the deploy leaves alone, and list the running jobs that it waits for."""
-    running_jobs = find_running_jobs(plan, project.file, comparison.diffs, comparison.deployed)
-    plan.changes += [f"wait for the run of {name} that is under way" for name in sorted(running_jobs)]
-    return running_jobs | find_unchanged(comparison.diffs)
 
 
 async def _check_earlier_updates(

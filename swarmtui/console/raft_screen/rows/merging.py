@@ -12,6 +12,9 @@ It **repeats** that row if it has the same parties, so that a pre-vote which get
     n1         starts a pre-vote
     n1 -> n2   PreVote
 
+Rounds may differ: if only the second one reaches n3, that arrow joins the first round's row. So a row that may repeat
+ignores the order of steps. Any other row that joins moves up, but never above a row that it has to follow.
+
 A `number` counts rows from the top.
 """
 
@@ -22,7 +25,7 @@ from swarmtui.steps.step import Step
 
 
 class MergedRows:
-    """The rows so far. A row that joins moves up, but never above a row that it has to follow."""
+    """The rows so far."""
 
     def __init__(self) -> None:
         self.rows: list[Row] = []
@@ -56,7 +59,7 @@ class MergedRows:
         earlier = self.rows[number]
         has_other_parties = set(row.parties).isdisjoint(earlier.parties)
         may_repeat = self._may_repeat(row, number)
-        if has_other_parties and (number >= earliest or may_repeat):  # a later round may reach another node
+        if has_other_parties and (number >= earliest or may_repeat):
             _join(earlier, row)
         elif may_repeat:
             _repeat(earlier, row)

@@ -17,18 +17,18 @@ ENTRIES_SHOWN_MAX = 3  # of one request
 
 
 class Past(NamedTuple):
-    """The fields of a `RaftPicture` on which its past rows depend. They are explained there."""
+    """The parts of a `RaftPicture` on which its past rows depend."""
 
     history: StepHistory
-    history_version: int
-    position: int
-    rows_from: int
-    includes: Callable[[Step], bool] | None
-    current: int | None
-    folds: bool
-    key: str
-    overdue: frozenset[tuple[str, int]]
-    names: tuple[str, ...]
+    history_version: int  # changes whenever the history does, so that cached rows are made again
+    position: int  # of the last step that is shown
+    rows_from: int  # the position of the first
+    includes: Callable[[Step], bool] | None  # chooses the steps of a passage, such as an election; None shows all
+    current: int | None  # the position of the selected step
+    folds: bool  # whether routine rows are folded
+    key: str  # whose writes the user follows
+    overdue: frozenset[tuple[str, int]]  # the keys of the messages whose arrival was not reported
+    names: tuple[str, ...]  # of the managers
 
 
 def rows_of_step(past: Past, step: Step, *, is_current: bool) -> list[Row]:

@@ -16,7 +16,7 @@ class RowKind(enum.Enum):
     ACTION = enum.auto()
     CAMPAIGN = enum.auto()
     LEADER = enum.auto()  # a win or a commit
-    SETBACK = enum.auto()  # a leader steps down, or entries are discarded
+    SETBACK = enum.auto()  # a leader steps down, entries are discarded, or a request is refused or changes nothing
     FAULT = enum.auto()
     HEAL = enum.auto()
     GAP = enum.auto()
