@@ -63,9 +63,9 @@ def find_job_failure(
     return JobFailure(f"{name} keeps failing and will be retried: {retries.detail(now)}; {hint}")
 
 
-def may_be_stalled(run: JobRun, *, is_stale: bool) -> bool:
-    """A task that is known to have started may take any time, as in Docker."""
-    return is_stale or not any(task.status.state >= TaskState.STARTING for task in run.active)
+def may_be_stalled(run: JobRun, *, is_snapshot_stale: bool) -> bool:
+    """A task that is known to have started may take any time, as in Docker. An outdated snapshot cannot show that."""
+    return is_snapshot_stale or not any(task.status.state >= TaskState.STARTING for task in run.active)
 
 
 def _waits_for_schedule(service: Service, status: JobStatus) -> bool:
@@ -78,9 +78,9 @@ def _waits_for_schedule(service: Service, status: JobStatus) -> bool:
 
 
 def _is_held_up(service: Service, all_tasks: Iterable[Task]) -> bool:
-    """Whether a task of the current run waits for a dependency's port, or has only just stopped waiting.
+    """Whether a task of the current run waits for a dependency's port, or its successor has not started yet.
 
-    A command ends such a wait by withdrawing the task, and the leader then creates a successor.
+    `up` and `start` withdraw a task that waits for a port, and the leader then creates a successor.
     """
     tasks = [task for task in all_tasks if task.service_id == service.id and is_of_current_run(task, service)]
     remaining = [task for task in tasks if task.status.cause != TaskCause.WITHDRAWN]

@@ -75,4 +75,4 @@ def test_a_finished_run_fails_if_a_task_has_failed_or_none_ran(run, is_done, pro
     [(TaskState.PENDING, False, True), (TaskState.STARTING, False, False), (TaskState.RUNNING, True, True)],
 )
 def test_a_task_that_is_known_to_have_started_has_no_time_limit(state, is_stale, may_stall):
-    assert may_be_stalled(JobRun(1, active=(task(1, state),)), is_stale=is_stale) == may_stall
+    assert may_be_stalled(JobRun(1, active=(task(1, state),)), is_snapshot_stale=is_stale) == may_stall

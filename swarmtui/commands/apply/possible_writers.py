@@ -19,12 +19,15 @@ def orphans_to_check(file: ClusterFile, stack: str, tables: TableSnapshot) -> li
 
 def old_tasks_to_check(file: ClusterFile, stack: str, tables: TableSnapshot) -> list[Task]:
     """Return the tasks of orphans and of removed services that are not known to have ended."""
-    staying_ids = {service.id for service in tables.services}.difference(_orphans_by_id(file, stack, tables))
+    orphans = _orphans_by_id(file, stack, tables)
+    stored_ids = {service.id for service in tables.services}
     old_tasks = []
     for task in tables.tasks:
-        is_old = task.service_id not in staying_ids and task.service_name not in file.services
+        is_of_gone_service = task.service_id in orphans or task.service_id not in stored_ids
+        is_declared_again = task.service_name in file.services  # the new service then replaces it
         may_run = bool(task.node_id) and not task.status.state.is_terminal
-        if is_old and may_run and stack_of(task.spec.container_spec.labels) == stack:
+        is_in_stack = stack_of(task.spec.container_spec.labels) == stack
+        if is_of_gone_service and not is_declared_again and may_run and is_in_stack:
             old_tasks.append(task)
     return old_tasks
 
@@ -50,7 +53,8 @@ def newly_common[Place](
 def _orphans_by_id(file: ClusterFile, stack: str, tables: TableSnapshot) -> dict[str, Service]:
     """Return the file's orphans, and also the services of the project's own files that it does not declare.
 
-    The second kind matters for a file outside the project. It cannot remove those services, but may use their volumes.
+    The second kind matters for `up -f ../other.yaml`. The project's `db` is no orphan of that file, because it did not
+    come from there, but a service of that file may use db's volume.
     """
     declared = {*file.services, *file.inactive_services}
     undeclared = (service for service in tables.services if service.name not in declared)

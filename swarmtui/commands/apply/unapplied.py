@@ -1,7 +1,7 @@
 """Finds what has changed since `up`, for `status --wait`. This gathers the facts, and `differences` judges them.
 
 Each `up` records a reading: its files, its options, and the services that it applied. The files are read again in the
-same way, with the variables of that `up`, so that the answer does not depend on the shell in which `status` runs.
+same way, with the variables of that `up`. The shell of `status` matters only for those that hold secrets or configs.
 """
 
 from collections.abc import Collection, Mapping

@@ -44,6 +44,7 @@ def choose_volume(
     `old_mounts` are the service's current mounts, and `all_mounts` those of all services. `in_engine` is None if the
     engine did not answer.
     """
+    # A stored mount of the engine's volume is marked as external, and the posted one is not. So it is new each time.
     is_new = mount not in old_mounts
     was_external = any(other.external and other.source == mount.source for other in old_mounts)
     if is_owned_by_stack(mount, stack) and not was_external:  # a service keeps the engine's volume that has its data
@@ -85,7 +86,7 @@ def is_owned_by_stack(mount: Mount, stack: str) -> bool:
 def is_engines_volume(
     mount: Mount, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
 ) -> bool:
-    """Whether a volume is the engine's, if no stack owns it or the service has had it as the engine's.
+    """Whether the name means the engine's volume.
 
     An earlier choice for the same name stands: first the service's own, and then that of any service. Without one, it
     is the engine's unless the cluster has such a volume.

@@ -7,7 +7,7 @@
 | DELETED   | deleted if it is the remainder | what it has left is deleted        | saved                      |
 | ABANDONED | not touched                    | what it has left is deleted        | none                       |
 
-The remainder is a `.swarmtui/` that holds only kept volumes and their record.
+If volumes are kept, a deleted `.swarmtui/` stays as a remainder, which holds only those volumes and their record.
 A cluster that is still ENDING never gets here, because `plan` refuses it.
 """
 
@@ -41,16 +41,18 @@ def deletes_directory(target: DownTarget, *, has_own_remainder: bool) -> bool:
 
 def plan_deletion(target: DownTarget, record: ClusterRecord, volumes: Sequence[Volume], rules: Rules) -> Deletion:
     kept_volumes = {volume: reason for volume in volumes if (reason := why_kept(volume, rules))}
-    own_volumes = {}
+    own_kept_volumes = {}
     if target is not DownTarget.ABANDONED:
-        own_volumes = {volume: reason for volume, reason in kept_volumes.items() if volume.owner is Owner.THIS_CLUSTER}
-    kept_record = _record_of_kept(record, own_volumes, target) if own_volumes else None
+        own_kept_volumes = {
+            volume: reason for volume, reason in kept_volumes.items() if volume.owner is Owner.THIS_CLUSTER
+        }
+    kept_record = _record_of_kept(record, own_kept_volumes, target) if own_kept_volumes else None
     # If the user has moved `.swarmtui/` away with its volumes, a remainder would be in the way of moving it back.
-    needs_remainder = any(reason is not KeepReason.MOVED for reason in own_volumes.values())
+    needs_remainder = any(reason is not KeepReason.MOVED for reason in own_kept_volumes.values())
     return Deletion(
         deleted_volumes=[volume for volume in volumes if volume not in kept_volumes],
         kept_volumes=kept_volumes,
-        kept_directories=[volume.name for volume in own_volumes if not volume.engine],
+        kept_directories=[volume.name for volume in own_kept_volumes if not volume.engine],
         engines_with_tags=_engines_with_tags(target, record),
         removes_own_output=target is DownTarget.CLUSTER,
         forgets_cluster=target is not DownTarget.COPY,
@@ -71,7 +73,11 @@ def _engines_with_tags(target: DownTarget, record: ClusterRecord) -> Collection[
 def _record_of_kept(
     record: ClusterRecord, kept_volumes: Mapping[Volume, KeepReason], target: DownTarget
 ) -> ClusterRecord:
-    """Return the record with which a later command finds the kept volumes again."""
+    """Return the record with which a later command finds the kept volumes again.
+
+    Its `kept` lists only the protected ones, which a later `down --volumes` must spare too. Its `adopted` lists those
+    that a container has taken over as its anonymous volume.
+    """
     names = {volume.name for volume in kept_volumes}
     protected = {volume.name for volume, reason in kept_volumes.items() if reason is KeepReason.PROTECTED}
     has_unreachable_engine = "" in names  # a volume without a name stands for all that such an engine may have

@@ -10,7 +10,7 @@ from swarmtui.datadir.markers.given.record import KeptFiles, LatestUp
 
 
 class UndoneFiles(Struct, frozen=True):
-    """What the latest `up` has named, and a `run` has not."""
+    """The lists of the latest `up`, each in full if a `run` would read another list, and otherwise empty."""
 
     files: Sequence[Path] = ()
     env_files: Sequence[Path] = ()
@@ -32,7 +32,7 @@ def files_to_keep(kept: KeptFiles, read: KeptFiles, *, is_new: bool, for_run: bo
 def find_undone_files(
     latest_up: LatestUp, run: LatestUp, base: Path, dot_env: Path, *, has_f_option: bool
 ) -> UndoneFiles:
-    """Return what the latest `up` has named and a `run` does not read. `run` is described in the same form.
+    """Compare the files of the latest `up` with those of a `run`, which is described in the same form.
 
     After `up -f a.yaml`, a plain `run` would update the running services from other files, and so undo `a.yaml`.
     A `run` with its own -f or --env-file does that on purpose.

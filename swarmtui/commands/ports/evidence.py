@@ -1,4 +1,4 @@
-"""Decides whether the holder of a port refuses a start, and with which remedy. `refusals` finds the holders.
+"""Decides whether a taken port is a reason to refuse a start, and with which remedy. `refusals` finds the holders.
 
 A caller is a program that may connect to a port. Ports move when `--free-ports` gives the project other numbers.
 A checkout is a copy of the same repository, such as a second Git worktree.
@@ -23,7 +23,7 @@ from swarmtui.util.prose import join_names
 
 
 class Evidence(Struct, frozen=True):
-    """`service` is the one that is meant, or "" if the file has none for the port."""
+    """`service` is the server that the callers mean to reach, or "" if that is unknown. The file may lack it."""
 
     service: str
     problem: PortProblem
@@ -66,7 +66,8 @@ def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, Servi
     cause = f"{shared.setting} has a port of {checkout}, so {shared.service} would use that checkout's data"
 
     service_of_port = _service_of_port(start, services)
-    server = service_of_port.get(shared.port) or shared.holder.bound_by  # the service that the setting means
+    # The setting means our service with that port, or else the one that has it in the other checkout, or none ("").
+    server = service_of_port.get(shared.port) or shared.holder.bound_by
     ports_of_server = [port for port, service in service_of_port.items() if service == server]
     is_server_in_file = server in services
     is_port_undeclared = is_server_in_file and shared.port not in service_of_port

@@ -23,7 +23,7 @@ class OwnPortFacts(Struct, frozen=True, kw_only=True):
     services: Sequence[ServiceSpec]  # all of the project's files
     selected_names: Collection[str]  # the services that this command starts
     disabled_names: Collection[str] = ()  # the services of inactive profiles
-    scaled_to_zero: Collection[str] = ()  # as `scaled_to_zero_after` returns them
+    scaled_to_zero: Collection[str] = ()  # from `scaled_to_zero_after`; left empty if `earlier` lists none
     moved: PortTable | None = None  # the new numbers, if `--free-ports` has moved the ports
 
 
@@ -42,11 +42,11 @@ def scaled_to_zero_after(before: Iterable[str], selected: Iterable[ServiceSpec],
 def choose_own_ports(facts: OwnPortFacts, options: UpOptions) -> OwnPorts:
     """Return the record that replaces `facts.earlier`."""
     zero_by_user = _zero_by_user(facts, options)
-    ports_in_use = facts.earlier.ports if facts.is_running else ()
+    recorded_ports = facts.earlier.ports if facts.is_running else ()  # their services still run
     if facts.moved is None:
-        ports = _unmoved_ports(facts, ports_in_use)
+        ports = _unmoved_ports(facts, recorded_ports)
     else:
-        ports = _moved_ports(facts.moved, facts.selected_names, ports_in_use)
+        ports = _moved_ports(facts.moved, facts.selected_names, recorded_ports)
     own_ports = tuple(own for own in ports if own.service not in zero_by_user)
     return OwnPorts(own_ports, tuple(sorted(zero_by_user)))
 
@@ -54,26 +54,26 @@ def choose_own_ports(facts: OwnPortFacts, options: UpOptions) -> OwnPorts:
 def _zero_by_user(facts: OwnPortFacts, options: UpOptions) -> set[str]:
     """Name the services that a command has scaled to 0. A 0 in a file is not remembered, since the file may change."""
     zero_in_files = _zero_in_files(facts.services)
-    by_earlier_commands = {name for name in facts.scaled_to_zero if name not in zero_in_files}
-    return by_earlier_commands | _zero_in_options(options)
+    not_from_files = {name for name in facts.scaled_to_zero if name not in zero_in_files}
+    return not_from_files | _zero_in_options(options)
 
 
-def _unmoved_ports(facts: OwnPortFacts, ports_in_use: Iterable[OwnPort]) -> list[OwnPort]:
+def _unmoved_ports(facts: OwnPortFacts, recorded_ports: Iterable[OwnPort]) -> list[OwnPort]:
     """Return the file's ports, except those of services that get no tasks."""
-    running_names = {own.service for own in ports_in_use}
-    disabled_and_idle = {name for name in facts.disabled_names if name not in running_names}
+    recorded_names = {own.service for own in recorded_ports}
+    disabled_and_idle = {name for name in facts.disabled_names if name not in recorded_names}
     without_tasks = _zero_in_files(facts.services) | disabled_and_idle
     ports = declared_ports(spec for spec in facts.services if spec.name not in without_tasks)
     return [OwnPort(port, name) for port, name in ports.items()]
 
 
-def _moved_ports(moved: PortTable, selected_names: Iterable[str], ports_in_use: Iterable[OwnPort]) -> list[OwnPort]:
+def _moved_ports(moved: PortTable, selected_names: Iterable[str], recorded_ports: Iterable[OwnPort]) -> list[OwnPort]:
     """Return the old numbers, at which a program that has missed the move would reach another server.
 
     Every service that has moved is listed, even without tasks, because the user has asked for separate ports.
     A port is served if its service runs at the new number: this command starts it, or an earlier one has.
     """
-    served_before = (own.service for own in ports_in_use if own.is_served)
+    served_before = (own.service for own in recorded_ports if own.is_served)
     served = {*selected_names, *served_before}
     ports = {change.old: change.service for change in moved.tcp_changes}
     return [OwnPort(port, name, is_served=name in served) for port, name in ports.items()]

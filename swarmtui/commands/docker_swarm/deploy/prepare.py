@@ -136,19 +136,19 @@ async def _check_plan(
 ) -> CheckedDeploy | None:
     """Run steps 2 to 8. Return None if they find an error, or a hazard that the user has not accepted."""
     project = inputs.project
-    comparison, pins = await _settle_specs(inputs, arguments, plan, values)
+    comparison, pin_writes = await _settle_specs(inputs, arguments, plan, values)
     _check_specs(inputs, plan, comparison.preview)
-    unsent = _choose_unsent(project, plan, comparison, pins)
+    unsent = _choose_unsent(project, plan, comparison, pin_writes)
     paused = await _check_sending(inputs, arguments, plan, comparison, unsent)
     comparison = _settle_diffs(project, plan, comparison, unsent)
     report = _build_report(inputs.context, project, plan, comparison)
-    await _check_resources(inputs.context.swarm, plan, comparison, pins, report)
+    await _check_resources(inputs.context.swarm, plan, comparison, pin_writes, report)
     if _refusals(plan, arguments):
         return None
     plan.warnings += [hazard.problem for hazard in plan.hazards]
     deployed = comparison.deployed
     release = Release(comparison.preview.specs, deployed.services, deployed.form, unsent)
-    return CheckedDeploy(plan, values, comparison.preview, report, release, paused, pins)
+    return CheckedDeploy(plan, values, comparison.preview, report, release, paused, pin_writes)
 
 
 def _refusals(plan: DeployPlan, arguments: Arguments) -> list[str]:
@@ -156,98 +156,8 @@ def _refusals(plan: DeployPlan, arguments: Arguments) -> list[str]:
     return [*plan.errors, *(hazard.refusal for hazard in hazards)]
 
 
-async def _settle_specs(
-    inputs: _Inputs, arguments: Arguments, plan: DeployPlan, values: ValueChanges
-) -> tuple[_Comparison, DeployPins]:
-    """Make the last changes to the stack file, and compare the result with the swarm."""
-    context = inputs.context
-    preview = await preview_services(context, arguments, plan, values, inputs.registries)
-    pin_plan = await add_pins(context.swarm, plan, preview)
-    comparison = await _compare(inputs, preview, pin_plan)
-    # Only the diff shows which tasks would keep their old ports. The label changes the specs, so compare again.
-    if to_replace := [diff.name for diff in comparison.diffs if diff.keeps_old_ports]:
-        label_port_changes(plan, to_replace)
-        preview = await preview_services(context, arguments, plan, values, inputs.registries)
-        comparison = await _compare(inputs, preview, pin_plan)
-    pins = await plan_pin_writes(context.swarm, plan, pin_plan, preview, comparison.diffs, comparison.deployed)
-    # A postponed pin was the service's only change, so the service now counts as unchanged.
-    diffs = [attrs.evolve(diff, fields=()) if diff.name in pins.postponed else diff for diff in comparison.diffs]
-    return attrs.evolve(comparison, diffs=diffs), pins
-
-
-async def _compare(inputs: _Inputs, preview: Preview, pin_plan: PinPlan) -> _Comparison:
-    specs = [preview.specs[name] for name in sorted(preview.specs)]
-    networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
-    updated = {name: service for name, service in inputs.services.items() if name in preview.specs}
-    deployed = await read_deployed_stack(inputs.context.swarm, updated, networks, pin_plan)
-    known_credentials = set(find_in_pairs(inputs.project.variables))  # hidden even within a command line
-    return _Comparison(preview, deployed, [diff_service(spec, deployed, known_credentials) for spec in specs])
-
-
-def _check_specs(inputs: _Inputs, plan: DeployPlan, preview: Preview) -> None:
-    plan.warnings += docker_warnings(preview)
-    check_migrations(plan, inputs.project.file, preview.specs)
-    check_specs(plan, preview, version_numbers(inputs.context.swarm.api_version))
-
-
-def _choose_unsent(project: Translated, plan: DeployPlan, comparison: _Comparison, pins: DeployPins) -> set[str]:
-    """Return the services that `docker` does not send, and list the running jobs that the deploy waits for."""
-    running_jobs = find_running_jobs(plan, project.file, comparison.diffs, comparison.deployed)
-    plan.changes += [f"wait for the run of {name} that is under way" for name in sorted(running_jobs)]
-    # A service that needs only a pin gets it through the API.
-    return {*running_jobs, *find_unchanged(comparison.diffs), *pins.only_pinned}
-
-
-async def _check_sending(
-    inputs: _Inputs, arguments: Arguments, plan: DeployPlan, comparison: _Comparison, unsent: Collection[str]
-) -> list[str]:
-    """Return the unsent services whose update stays paused."""
-    plan.errors += [error for name, error in plan.errors_if_sent.items() if name not in unsent]
-    if arguments.get_flag("with_registry_auth"):
-        unsent_services = {name: inputs.services[name] for name in unsent}
-        plan.warnings += await login_renewal_warnings(unsent_services, inputs.registries)
-    return await _check_earlier_updates(inputs.context.swarm, plan, comparison.diffs, comparison.deployed, unsent)
-
-
-def _settle_diffs(
-    project: Translated, plan: DeployPlan, comparison: _Comparison, unsent: Collection[str]
-) -> _Comparison:
-    """An unsent service keeps its tasks, even old ones. Step 5 needed to see those, to find the stalled updates."""
-    diffs = without_replacements(comparison.diffs, unsent)
-    plan.warnings += stopped_migration_warnings(plan, project.file, diffs, comparison.deployed)
-    return attrs.evolve(comparison, diffs=diffs)
-
-
-async def _check_resources(
-    swarm: DockerSwarm, plan: DeployPlan, comparison: _Comparison, pins: DeployPins, report: DeployReport
-) -> None:
-    preview = comparison.preview
-    check_volume_subpaths(plan, preview.specs, report.services)
-    check_networks(plan, preview.created)
-    await check_volumes(swarm, plan, pins.plan, preview, comparison.diffs, comparison.deployed)
-
-
-async def _check_earlier_updates(
-    swarm: DockerSwarm, plan: DeployPlan, diffs: Sequence[ServiceDiff], deployed: Deployed, unsent: Collection[str]
-) -> list[str]:
-    """Warn of the updates that are paused or have stalled, and return the paused ones that the deploy leaves alone."""
-    for diff in diffs:
-        if diff.name in deployed.services and diff.name not in unsent:
-            resumed = await find_failed_updates(swarm, [deployed.services[diff.name]])
-            if is_new_release(diff):
-                plan.warnings += map(describe_resumption, resumed)
-            else:
-                plan.hazards += map(resumption_hazard, resumed)
-    plan.warnings += map(repeated_deploy_warning, await find_stalled_updates(swarm, diffs, deployed))
-    paused = sorted(await find_failed_updates(swarm, (deployed.services[name] for name in unsent)))
-    plan.warnings += [
-        f"the update of {name} has failed, and stays paused, because its spec is the same" for name in paused
-    ]
-    return paused
-
-
 async def _make_plan(inputs: _Inputs, arguments: Arguments, reader: ValueReader) -> tuple[DeployPlan, ValueChanges]:
-    """Check the project against the swarm."""
+    """Complete the stack file, and check it against the swarm."""
     project = inputs.project
     file = project.file
     should_prune = arguments.get_flag("prune")
@@ -305,6 +215,90 @@ async def _plan_images(inputs: _Inputs, arguments: Arguments, plan: DeployPlan) 
         plan.warnings.append(f"{built}: a deploy does not build images; after a change, run: swarmtui build --push")
 
 
+async def _settle_specs(
+    inputs: _Inputs, arguments: Arguments, plan: DeployPlan, values: ValueChanges
+) -> tuple[_Comparison, DeployPins]:
+    """Make the last changes to the stack file, and compare the result with the swarm.
+
+    A pin keeps a service on the node with its data. `pin_plan` has the pins, and `pin_writes` adds how they are sent.
+    """
+    context = inputs.context
+    preview = await preview_services(context, arguments, plan, values, inputs.registries)
+    pin_plan = await add_pins(context.swarm, plan, preview)
+    comparison = await _compare(inputs, preview, pin_plan)
+    # Only the diff shows which tasks would keep their old ports. The label changes the specs, so compare again.
+    if to_replace := [diff.name for diff in comparison.diffs if diff.keeps_old_ports]:
+        label_port_changes(plan, to_replace)
+        preview = await preview_services(context, arguments, plan, values, inputs.registries)
+        comparison = await _compare(inputs, preview, pin_plan)
+    pin_writes = await plan_pin_writes(context.swarm, plan, pin_plan, preview, comparison.diffs, comparison.deployed)
+    # A postponed pin was the service's only change, so the service now counts as unchanged.
+    diffs = [attrs.evolve(diff, fields=()) if diff.name in pin_writes.postponed else diff for diff in comparison.diffs]
+    return attrs.evolve(comparison, diffs=diffs), pin_writes
+
+
+async def _compare(inputs: _Inputs, preview: Preview, pin_plan: PinPlan) -> _Comparison:
+    specs = [preview.specs[name] for name in sorted(preview.specs)]
+    networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
+    updated = {name: service for name, service in inputs.services.items() if name in preview.specs}
+    deployed = await read_deployed_stack(inputs.context.swarm, updated, networks, pin_plan)
+    known_credentials = set(find_in_pairs(inputs.project.variables))  # hidden even within a command line
+    return _Comparison(preview, deployed, [diff_service(spec, deployed, known_credentials) for spec in specs])
+
+
+def _check_specs(inputs: _Inputs, plan: DeployPlan, preview: Preview) -> None:
+    plan.warnings += docker_warnings(preview)
+    check_migrations(plan, inputs.project.file, preview.specs)
+    check_specs(plan, preview, version_numbers(inputs.context.swarm.api_version))
+
+
+def _choose_unsent(project: Translated, plan: DeployPlan, comparison: _Comparison, pin_writes: DeployPins) -> set[str]:
+    """Return the services that `docker` does not send, and list the running jobs that the deploy waits for."""
+    running_jobs = find_running_jobs(plan, project.file, comparison.diffs, comparison.deployed)
+    plan.changes += [f"wait for the run of {name} that is under way" for name in sorted(running_jobs)]
+    # A service that needs only a pin gets it through the API.
+    return {*running_jobs, *find_unchanged(comparison.diffs), *pin_writes.only_pinned}
+
+
+async def _check_sending(
+    inputs: _Inputs, arguments: Arguments, plan: DeployPlan, comparison: _Comparison, unsent: Collection[str]
+) -> list[str]:
+    """Return the unsent services whose update stays paused."""
+    plan.errors += [error for name, error in plan.errors_if_sent.items() if name not in unsent]
+    if arguments.get_flag("with_registry_auth"):
+        unsent_services = {name: inputs.services[name] for name in unsent}
+        plan.warnings += await login_renewal_warnings(unsent_services, inputs.registries)
+    return await _check_earlier_updates(inputs.context.swarm, plan, comparison.diffs, comparison.deployed, unsent)
+
+
+async def _check_earlier_updates(
+    swarm: DockerSwarm, plan: DeployPlan, diffs: Sequence[ServiceDiff], deployed: Deployed, unsent: Collection[str]
+) -> list[str]:
+    """Warn of the updates that are paused or have stalled, and return the paused ones that the deploy leaves alone."""
+    for diff in diffs:
+        if diff.name in deployed.services and diff.name not in unsent:
+            resumed = await find_failed_updates(swarm, [deployed.services[diff.name]])
+            if is_new_release(diff):
+                plan.warnings += map(describe_resumption, resumed)
+            else:
+                plan.hazards += map(resumption_hazard, resumed)
+    plan.warnings += map(repeated_deploy_warning, await find_stalled_updates(swarm, diffs, deployed))
+    paused = sorted(await find_failed_updates(swarm, (deployed.services[name] for name in unsent)))
+    plan.warnings += [
+        f"the update of {name} has failed, and stays paused, because its spec is the same" for name in paused
+    ]
+    return paused
+
+
+def _settle_diffs(
+    project: Translated, plan: DeployPlan, comparison: _Comparison, unsent: Collection[str]
+) -> _Comparison:
+    """An unsent service keeps its tasks, even old ones. Step 5 needed to see those, to find the stalled updates."""
+    diffs = without_replacements(comparison.diffs, unsent)
+    plan.warnings += stopped_migration_warnings(plan, project.file, diffs, comparison.deployed)
+    return attrs.evolve(comparison, diffs=diffs)
+
+
 def _build_report(context: Context, project: Translated, plan: DeployPlan, comparison: _Comparison) -> DeployReport:
     preview = comparison.preview
     specs = [preview.specs[name] for name in sorted(preview.specs)]
@@ -330,3 +324,12 @@ def _file_name(start: Path, path: Path) -> str:
     if path.name == PIPED_NAME:
         return "standard input"
     return str(path.relative_to(start) if path.is_relative_to(start) else path)
+
+
+async def _check_resources(
+    swarm: DockerSwarm, plan: DeployPlan, comparison: _Comparison, pin_writes: DeployPins, report: DeployReport
+) -> None:
+    preview = comparison.preview
+    check_volume_subpaths(plan, preview.specs, report.services)
+    check_networks(plan, preview.created)
+    await check_volumes(swarm, plan, pin_writes.plan, preview, comparison.diffs, comparison.deployed)

@@ -36,17 +36,18 @@ class MergedRows:
         self._sending_of_message: dict[tuple[str, int], int] = {}
 
     def add_step(self, step: Step, rows: Iterable[Row]) -> None:
-        earliest = self._earliest_row_for(step)
+        """Add the rows in their order, and note the last one, which the steps that depend on this one follow."""
+        last_row = self._row_before(step)
         for row in rows:
-            number = self._add(row, earliest)
-            earliest = max(earliest, number)
+            number = self._add(row, earliest=last_row)
+            last_row = max(last_row, number)
             if row.kind in (RowKind.FAULT, RowKind.HEAL):
-                self._last_fault = earliest
-        self._last_of_node[step.node] = earliest
+                self._last_fault = last_row
+        self._last_of_node[step.node] = last_row
         for message in step.sent:
-            self._sending_of_message[message.key] = earliest
+            self._sending_of_message[message.key] = last_row
 
-    def _earliest_row_for(self, step: Step) -> int:
+    def _row_before(self, step: Step) -> int:
         """A step follows the last fault, its node's last step, and the step that sent its message."""
         sending = self._sending_of_message.pop(step.received.key, 0) if step.received is not None else 0
         return max(self._last_fault, self._last_of_node.get(step.node, 0), sending)
@@ -91,6 +92,6 @@ def _join(earlier: Row, row: Row) -> None:
 
 
 def _repeat(earlier: Row, row: Row) -> None:
-    """Every party of a round comes again, so only the first one counts it."""
+    """Count each round once: when the row's first party comes again."""
     if row.parties[0] == earlier.parties[0]:
         earlier.rounds += 1

@@ -37,7 +37,10 @@ class RoutineJudge:
         return not any(map(self._is_of_interest, filter(None, entries)))
 
     def is_message_routine(self, message: Message) -> bool:
-        """Whether the message only carries or confirms routine entries."""
+        """Whether the message only carries or confirms routine entries.
+
+        The step is the receiver's if the message arrives, and the sender's if it is lost.
+        """
         if message.kind == MessageKind.APPEND:
             refuses_or_changes_role = bool(self.step.rule)
             return not refuses_or_changes_role and self.are_entries_routine(message.indexes)
@@ -59,7 +62,7 @@ class RoutineJudge:
         return bool(entry.key)
 
     def _newly_confirmed(self, reply: Message) -> range:
-        """Return the entries that a reply adds to the leader's matchIndex, or else just the last that it confirms."""
+        """Return the entries that a reply adds to the leader's matchIndex. If that is unknown, return only the last."""
         first = reply.index
         if self.before is not None and (progress := self.before.progress_of(reply.source)):
             _, match_index = progress

@@ -73,5 +73,5 @@ class Row:
 
     @property
     def parties(self) -> list[Arrow | str]:
-        """Who takes part: a row has either arrows or nodes."""
+        """Who takes part: the arrows of messages, or the nodes of an event. A fault of the network has none."""
         return [*self.arrows, *self.nodes]
