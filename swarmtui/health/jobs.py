@@ -69,7 +69,7 @@ def may_be_stalled(run: JobRun, *, is_snapshot_stale: bool) -> bool:
 
 
 def _waits_for_schedule(service: Service, status: JobStatus) -> bool:
-    """Whether the next run is planned, and the latest one was not requested by a command.
+    """Whether the next run is planned, and no command has requested a run of the current spec.
 
     `ordered_by` is the version of the spec with which a command requested the run, or 0 for a scheduled run.
     """

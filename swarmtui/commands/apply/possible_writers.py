@@ -13,7 +13,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 def orphans_to_check(file: ClusterFile, stack: str, tables: TableSnapshot) -> list[Service]:
-    """Return the orphans that run, or that the user may start again."""
+    """Return the orphans that run, or that the user has stopped. No `up` selects one that is left out."""
     return [orphan for orphan in _orphans_by_id(file, stack, tables).values() if not orphan.left_out]
 
 
@@ -46,7 +46,11 @@ def may_write(service: Service, tables: TableSnapshot) -> bool:
 def newly_common[Place](
     old: Container[Place], new: Iterable[Place], present: Container[Place], allowed: Container[Place]
 ) -> list[Place]:
-    """Return the places of `new` that `old` writes to as well, unless the service does so now or is allowed to."""
+    """Return the volumes or directories that a service would begin to share with an orphan or an old task.
+
+    The orphan or task writes to `old`. The service writes to `present` now, and would write to `new`.
+    `allowed` are those that the files declare as shared.
+    """
     return [place for place in new if place in old and place not in present and place not in allowed]
 
 

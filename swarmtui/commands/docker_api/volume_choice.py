@@ -44,28 +44,29 @@ def choose_volume(
     `old_mounts` are the service's current mounts, and `all_mounts` those of all services. `in_engine` is None if the
     engine did not answer.
     """
-    # A stored mount of the engine's volume is marked as external, and the posted one is not. So it is new each time.
-    is_new = mount not in old_mounts
+    is_clusters_already = mount in old_mounts  # the engine's volume would be marked as external there
     was_external = any(other.external and other.source == mount.source for other in old_mounts)
     if is_owned_by_stack(mount, stack) and not was_external:  # a service keeps the engine's volume that has its data
-        return _as_stack_volume(mount, in_engine, is_new=is_new)
-    if is_new and is_engines_volume(mount, old_mounts, all_mounts, in_engine):
+        return _as_stack_volume(mount, in_engine, is_clusters_already=is_clusters_already)
+    if not is_clusters_already and is_engines_volume(mount, old_mounts, all_mounts, in_engine):
         return VolumeChoice(is_external=True)
-    return _as_cluster_volume(mount, stack, in_engine, is_new=is_new)
+    return _as_cluster_volume(mount, stack, in_engine, is_clusters_already=is_clusters_already)
 
 
-def _as_stack_volume(mount: Mount, in_engine: InEngine | None, *, is_new: bool) -> VolumeChoice:
+def _as_stack_volume(mount: Mount, in_engine: InEngine | None, *, is_clusters_already: bool) -> VolumeChoice:
     """Give the cluster a stack's volume, with a warning if the engine has another one of that name."""
-    if is_new and in_engine is not None and in_engine.is_ambiguous(mount.source):
+    if not is_clusters_already and in_engine is not None and in_engine.is_ambiguous(mount.source):
         return VolumeChoice(warning=_describe_choice(mount, in_engine))
     return VolumeChoice()
 
 
-def _as_cluster_volume(mount: Mount, stack: str, in_engine: InEngine | None, *, is_new: bool) -> VolumeChoice:
+def _as_cluster_volume(
+    mount: Mount, stack: str, in_engine: InEngine | None, *, is_clusters_already: bool
+) -> VolumeChoice:
     """Give the cluster any other volume, with a warning if the user may have meant the engine's."""
     if in_engine is None:
         warning = f"the engine did not answer, so {mount.source} is a volume of this cluster"
-        return VolumeChoice(warning=warning if is_new else "")
+        return VolumeChoice(warning="" if is_clusters_already else warning)
     full_name = in_engine.full_name
     if full_name == mount.source:
         return VolumeChoice()  # the engine's volume of this name is the cluster's, so there are no two to confuse
@@ -74,6 +75,7 @@ def _as_cluster_volume(mount: Mount, stack: str, in_engine: InEngine | None, *, 
     if not may_mean_engines:
         return VolumeChoice()
     # The user may believe that the volume is external, and so safe from `down --volumes`.
+    # That danger lasts, so this warning is repeated on every update.
     advice = f"to switch, remove the services that use it, copy its data and run: docker volume rm {full_name}"
     return VolumeChoice(warning=f"{_describe_choice(mount, in_engine)}; {advice}", volume_to_keep=full_name)
 

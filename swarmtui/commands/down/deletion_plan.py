@@ -7,7 +7,7 @@
 | DELETED   | deleted if it is the remainder | what it has left is deleted        | saved                      |
 | ABANDONED | not touched                    | what it has left is deleted        | none                       |
 
-If volumes are kept, a deleted `.swarmtui/` stays as a remainder, which holds only those volumes and their record.
+A deleted `.swarmtui/` can leave a remainder, which holds only the cluster's kept volumes and their record.
 A cluster that is still ENDING never gets here, because `plan` refuses it.
 """
 

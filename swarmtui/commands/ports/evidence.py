@@ -1,4 +1,4 @@
-"""Decides whether a taken port is a reason to refuse a start, and with which remedy. `refusals` finds the holders.
+"""Turns each taken port that `refusals` has found into a cause and a remedy, unless it is harmless.
 
 A caller is a program that may connect to a port. Ports move when `--free-ports` gives the project other numbers.
 A checkout is a copy of the same repository, such as a second Git worktree.
@@ -66,33 +66,40 @@ def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, Servi
     cause = f"{shared.setting} has a port of {checkout}, so {shared.service} would use that checkout's data"
 
     service_of_port = _service_of_port(start, services)
-    # The setting means our service with that port, or else the one that has it in the other checkout, or none ("").
-    server = service_of_port.get(shared.port) or shared.holder.bound_by
-    ports_of_server = [port for port, service in service_of_port.items() if service == server]
-    is_server_in_file = server in services
-    is_port_undeclared = is_server_in_file and shared.port not in service_of_port
+    fixed = fixed_ports(services.values())
+    # The setting means our service with that port, or else the one that has it in the other checkout.
+    server = service_of_port.get(shared.port) or fixed.get(shared.port) or shared.holder.bound_by
+    if server not in services:
+        return Evidence(server, _change_setting(start, cause))
 
-    if is_port_undeclared and ports_of_server:
+    is_declared = shared.port in service_of_port
+    ports_of_server = [port for port, service in service_of_port.items() if service == server]
+    if not is_declared and ports_of_server:
         # The file gives `db` port 5100, but it listens on its default, 5432.
-        edit = f"have {server} listen on $PORT, and put its port {ports_of_server[-1]} in {shared.setting}"
+        file_port = ports_of_server[-1]  # the file's own number, since the old numbers of moved ports come last
+        edit = f"have {server} listen on $PORT, and put its port {file_port} in {shared.setting}"
         problem = _edit_and_move(start, cause, edit)
-    elif is_port_undeclared or shared.port in fixed_ports(services.values()):
+    elif not is_declared or shared.port in fixed:
         # The file gives `db` no port, or "5432:5432". Neither can move.
         edit = f"in the ports of {server}, {auto_port_hint(PortConfig(shared.port))}"
         problem = _edit_and_move(start, cause, edit)
-    elif is_server_in_file and not start.has_new_numbers:
+    elif start.has_new_numbers:
+        # The port has moved, and the setting has not followed.
+        problem = _change_setting(start, cause)
+    else:
         # The file gives `db` port 5432, which can move.
         problem = _move(start, cause)
-    else:
-        # The project has no such server, or its port has moved and the setting has not followed.
-        on_purpose = start.options.run_without_dependencies
-        problem = PortProblem(cause, f"change it, or use that server on purpose with: {on_purpose}")
     return Evidence(server, problem)
 
 
 def _service_of_port(start: Start, services: Mapping[str, ServiceSpec]) -> dict[int, str]:
     """Name the service of each port of the file. A port that has moved is listed with both numbers."""
     return declared_ports(services.values()) | {change.old: change.service for change in start.tcp_changes}
+
+
+def _change_setting(start: Start, cause: str) -> PortProblem:
+    on_purpose = start.options.run_without_dependencies
+    return PortProblem(cause, f"change it, or use that server on purpose with: {on_purpose}")
 
 
 def _move(start: Start, cause: str) -> PortProblem:

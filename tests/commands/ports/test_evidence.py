@@ -65,6 +65,13 @@ def start_of(*specs: ServiceSpec, ports: ChosenPorts | None = None, verb: str = 
             "db",
             f"have db listen on $PORT, and put its port 5100 in DATABASE_URL; then {FREE_PORTS}",
         ),
+        (
+            db(PortConfig(8000, 5432)),
+            OTHER,
+            None,
+            "db",
+            f"have db listen on $PORT, and put its port 8000 in DATABASE_URL; then {FREE_PORTS}",
+        ),
         (db(PortConfig(20000)), OTHER, MOVED, "db", ON_PURPOSE),
         (db(), OTHER, None, "", ON_PURPOSE),
     ],

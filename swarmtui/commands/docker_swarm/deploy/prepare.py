@@ -9,7 +9,7 @@ All steps add their findings to one `DeployPlan`, and each needs what the earlie
     5. `_check_sending`     checks what depends on whether a service is sent
     6. `_settle_diffs`      notes that the unsent services keep their tasks
     7. `_build_report`      describes the changes, so no later step may add one
-    8. `_check_resources`   checks the volumes and networks, partly by that report
+    8. `_check_resources`   checks the volumes and networks
 
 An error in the first step ends the deploy at once, because docker may be unable to read the stack file. An unset
 variable even ends that step, unless the user accepts the risk: the other checks would only report its consequences.
@@ -142,7 +142,7 @@ async def _check_plan(
     paused = await _check_sending(inputs, arguments, plan, comparison, unsent)
     comparison = _settle_diffs(project, plan, comparison, unsent)
     report = _build_report(inputs.context, project, plan, comparison)
-    await _check_resources(inputs.context.swarm, plan, comparison, pin_writes, report)
+    await _check_resources(inputs.context.swarm, plan, comparison, pin_writes)
     if _refusals(plan, arguments):
         return None
     plan.warnings += [hazard.problem for hazard in plan.hazards]
@@ -327,9 +327,9 @@ def _file_name(start: Path, path: Path) -> str:
 
 
 async def _check_resources(
-    swarm: DockerSwarm, plan: DeployPlan, comparison: _Comparison, pin_writes: DeployPins, report: DeployReport
+    swarm: DockerSwarm, plan: DeployPlan, comparison: _Comparison, pin_writes: DeployPins
 ) -> None:
     preview = comparison.preview
-    check_volume_subpaths(plan, preview.specs, report.services)
+    check_volume_subpaths(plan, preview.specs, comparison.diffs)
     check_networks(plan, preview.created)
     await check_volumes(swarm, plan, pin_writes.plan, preview, comparison.diffs, comparison.deployed)

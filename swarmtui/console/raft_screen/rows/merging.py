@@ -1,11 +1,11 @@
-"""Lets equal rows share one. A row is merged into the last row of its group, in one of two ways.
+"""Lets equal rows share one. A row is merged into the last row of its group in one of two ways, or else appended.
 
 It **joins** that row if it has other parties, so that a broadcast is one row:
 
     n1 -> n2   AppendEntries        becomes    n1 -> n2, n3   AppendEntries
     n1 -> n3   AppendEntries
 
-It **repeats** that row if it has the same parties, so that a pre-vote which gets nowhere does not fill the screen:
+It **repeats** that row if a party comes again and its `Repeats` allows that, so that pre-votes do not fill the screen:
 
     n1         starts a pre-vote    becomes    n1             starts a pre-vote, 2 times
     n1 -> n2   PreVote                         n1 -> n2       PreVote, 2 times
