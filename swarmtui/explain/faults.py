@@ -40,6 +40,12 @@ def is_dropped(source: str, target: str, moment: float, events: Sequence[Event])
     return any(_drops(fault, source, target) for fault in _faults_in_force(events, moment, 0.0))
 
 
+def is_halted(node: str, moment: float, events: Sequence[Event]) -> bool:
+    """Whether a fault had paused or killed the node at `moment`."""
+    faults = _faults_in_force(events, moment, 0.0)
+    return any(fault.traits.halts_at_once and node in fault.details.nodes for fault in faults)
+
+
 def _faults_in_force(events: Sequence[Event], moment: float, report_delay_s: float) -> list[FaultInForce]:
     """Return the faults that had begun and not ended at `moment`. A start may be reported `report_delay_s` late."""
     in_force: dict[int, FaultInForce] = {}

@@ -118,10 +118,29 @@ def _election_start(history: StepHistory, position: int, term: int) -> int:
             if is_campaign_start(history.steps[start]):
                 return earlier if history.steps[start].time - step.time < CAUSE_S else start
         elif _term_at_stake(step) == term:
+            if step.received is not None and step.received.kind == MessageKind.TIMEOUT_NOW:
+                return _handover_start(history, earlier, step.received.source)
             start = earlier
         elif _term_at_stake(step) or (is_win(history, step) and not _has_role(step, Role.LEADER, term)):
             break  # at an earlier election; a loser may still be a candidate after the win
     return start
+
+
+def _handover_start(history: StepHistory, campaign: int, leader: str) -> int:
+    """A leader hands over when it is asked to, or told to stop. No other fault, and no earlier pre-vote, has a part."""
+    fault = _find_last(history, campaign, lambda step: step.cause in FAULT_CAUSES and step.node == leader)
+    if fault is None:
+        return campaign
+    step = history.steps[fault]
+    is_stopping = step.cause == Cause.FAULT and history.steps[campaign].time - step.time < CAUSE_S
+    return fault if is_stopping else campaign
+
+
+def from_campaign_after(history: StepHistory, election: Passage, time: float) -> Passage:
+    """Return the election from its first campaign since this time, if it has one."""
+    since = max(election.start, history.position_at(time) + 1)
+    start = _find_first(history, since, election.end, is_campaign_start)
+    return election if start is None else attrs.evolve(election, start=start)
 
 
 def nearest_campaign_term(history: StepHistory, time: float) -> int:

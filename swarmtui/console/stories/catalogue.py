@@ -21,6 +21,7 @@ from swarmtui.steps.passages import (
     find_election,
     find_entry,
     find_member_change,
+    from_campaign_after,
     nearest_campaign_term,
 )
 
@@ -51,7 +52,7 @@ def own_replay(own: OwnChange, reports: Reports) -> Replay:
     if own.fault is not None:
         return fault_replay(own.fault, reports)
     if own.win is not None:
-        return election_replay(reports, own.win.term)
+        return _asked_election(own.win.term, own.made_at, reports)
     if own.index and (own.last_member_change or own.verb in ROLE_VERBS):
         passage = find_member_change(reports.steps, reports.position, own.index)
         return Replay(passage) if passage else _steps_of_entry(own.index, reports, own.term)
@@ -60,6 +61,13 @@ def own_replay(own: OwnChange, reports: Reports) -> Replay:
     if own.is_running:
         raise NoReplay(f"“{own.text}” is still running, and no node has reported a change for it yet")
     raise NoReplay(f"“{own.text}” made no change that a replay can follow; select a log entry to replay that")
+
+
+def _asked_election(term: int, asked_at: float, reports: Reports) -> Replay:
+    """The command has caused this election, so the replay leaves out the faults and campaigns before it."""
+    election = election_replay(reports, term).passage
+    assert election is not None
+    return Replay(from_campaign_after(reports.steps, election, asked_at))
 
 
 def banner_replay(banner: Banner, reports: Reports) -> Replay:

@@ -25,7 +25,7 @@ from swarmtui.console.stories.task_facts import (
 )
 from swarmtui.explain.event_fields import is_replacement
 from swarmtui.explain.explanation import join_names, natural_order
-from swarmtui.explain.faults import REPORT_DELAY_S, is_dropped
+from swarmtui.explain.faults import REPORT_DELAY_S, is_dropped, is_halted
 from swarmtui.explain.services import placement_counts
 from swarmtui.explain.tasks import tasks_in_slot, why_waiting
 from swarmtui.health.update_progress import Generation
@@ -272,12 +272,17 @@ def _start(task: NewTask, started: Event, reports: Reports) -> Step:
     exchanges = [event_at(node, f"started {task.label}", "good")]
     text = f"{node} started {task.label}"
     if is_same_leader and node != leader:
-        if not _is_cut(leader, node, started.time, reports):
+        if _can_show_message(leader, node, started.time, reports):
             exchanges.insert(0, messages(f"run {task.label}", [Arrow(leader, node)], "key"))
         text = f"{leader} sent {task.label} to {node}, which started it"
     why = "Each node runs the tasks that the leader assigns to it."
     scene = Scene(tasks=(task.shown(node, TaskStage.RUNNING),))
     return Step(Phase.RUN, text, started.time, tuple(exchanges), why, scene)
+
+
+def _can_show_message(sender: str, receiver: str, moment: float, reports: Reports) -> bool:
+    """A step is drawn when its message has had its effect. By then a fault may have halted the sender."""
+    return not is_halted(sender, moment, reports.events) and not _is_cut(sender, receiver, moment, reports)
 
 
 def _is_cut(leader: str, node: str, moment: float, reports: Reports) -> bool:
@@ -291,7 +296,7 @@ def _is_cut(leader: str, node: str, moment: float, reports: Reports) -> bool:
 def _report(task: NewTask, node: str, recorded: Event, reports: Reports) -> Step:
     leader = recorded.node
     exchanges = [event_at(leader, "recorded", "good", glyph="✓")]
-    if node != leader and not _is_cut(leader, node, recorded.time, reports):
+    if node != leader and _can_show_message(node, leader, recorded.time, reports):
         exchanges.insert(0, messages("running", [Arrow(node, leader)], "good"))
     text = f"{task.label} runs again, on {node}" if task.replacement else f"{task.label} runs on {node}"
     why = f"{node} reported that, and the leader committed it as entry {recorded.index}."

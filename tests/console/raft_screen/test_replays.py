@@ -8,6 +8,7 @@ import trio
 from swarmtui.console.lesson_view import passage_finder
 from swarmtui.console.stories.catalogue import NoReplay, banner_replay, entry_replay
 from swarmtui.lessons.lesson import Messages, MessageTopic
+from swarmtui.steps.passages import is_campaign_start
 from tests.console.support.story_console import CRASHES, phases, story_console
 from tests.system.virtual.world import World, simulated
 
@@ -129,3 +130,22 @@ async def test_a_task_that_waits_for_its_restart_is_named_with_its_error(world: 
         assert "failed" not in console.screen()
         await console.run(f"service create --detach --name flaky --restart-delay 30s -- {CRASHES}", 3)
         assert "flaky failed: exit 1" in console.screen()
+
+
+@pytest.mark.parametrize(("command", "keys"), [("raft transfer n2", "Ii"), ("timeout n2", "I")])
+@simulated
+async def test_an_election_that_the_user_asks_for_does_not_begin_at_an_earlier_fault(world: World, command, keys):
+    async with story_console(world) as console:
+        await console.run("cut --yes n1 n3", 5)
+        await console.run(command, 3)
+        for key in keys:
+            first = console.reports.steps.steps[console.press(key).passage.start]
+            assert first.node == "n2"
+            assert is_campaign_start(first)
+
+
+@simulated
+async def test_the_handover_of_a_leader_that_stops_begins_at_the_stop(world: World):
+    async with story_console(world) as console:
+        await console.run("stop --yes n1", 5)
+        assert console.reports.steps.steps[console.press("i").passage.start].text == "is told to stop"

@@ -299,6 +299,12 @@ def test_the_stories_of_overwritten_writes_failed_updates_and_lost_quorums_are_t
 
 
 @pytest.mark.slow
+def test_a_leader_that_is_paused_before_its_task_starts_sends_no_arrow():
+    situation = story_situations.a_task_starts_after_its_leader_is_paused
+    assert any(check_seed(seed, halting_commands, situation=situation) for seed in range(1005, 1005 + SEEDS_TRIED))
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("cut", ["n1 n4", "n1 n4 --one-way", "n4 n1 --one-way"])
 def test_a_worker_that_reaches_the_leader_through_another_manager_has_no_arrow_across_the_cut(cut):
     async def scenario(world: World) -> None:

@@ -9,6 +9,8 @@ from swarmtui.console.panes.teaching.story_cards import node_in_frame
 from swarmtui.console.stories.story import Phase, Step, Story, StoryFrame
 from swarmtui.explain.faults import is_dropped
 
+INSTANT_S = 1e-5
+
 
 def actors(step: Step) -> set[str]:
     """Return the nodes that send, receive or do something in the step."""
@@ -21,17 +23,24 @@ def actors(step: Step) -> set[str]:
     return names
 
 
+def halted_nodes(frame: StoryFrame, timeline: Timeline, moment: float) -> set[str]:
+    model, _ = timeline.state_at(moment)
+    nodes = (node_in_frame(node, frame) for node in model.snapshot(moment).nodes)
+    return {node.name for node in nodes if node.condition.is_dead or node.condition is NodeCondition.PAUSED}
+
+
 def impossible_actions(story: Story, timeline: Timeline) -> Iterator[str]:
     """Describe each paused or dead node that acts, and each message that arrives across a cut."""
     for position, step in enumerate(story.steps):
         if step.moment < timeline.begins:
             continue
-        model, _ = timeline.state_at(step.moment)
         where = f"{story.title} / {step.phase}: {step.text}"
-        for node in model.snapshot(step.moment).nodes:
-            condition = node_in_frame(node, StoryFrame(story, position)).condition
-            if node.name in actors(step) and (condition.is_dead or condition is NodeCondition.PAUSED):
-                yield f"{where}: {node.name} is {condition.name}"
+        frame = StoryFrame(story, position)
+        # On the virtual clock, a node's last action can have the very time of the fault that halts it.
+        halted_before = halted_nodes(frame, timeline, max(timeline.begins, step.moment - INSTANT_S))
+        for name in actors(step) & halted_before & halted_nodes(frame, timeline, step.moment):
+            yield f"{where}: {name} is paused or dead"
+        model, _ = timeline.state_at(step.moment)
         for exchange in step.exchanges:
             for source, target, delivery, _ in exchange.arrows:
                 if delivery is Delivery.ARRIVED and is_dropped(source, target, step.moment, model.events.events):

@@ -6,6 +6,7 @@ from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.rollouts import Rollout, first_failure, rollouts_of, slots_of
 from swarmtui.console.stories.story import Phase, Story
 from swarmtui.console.stories.task_facts import NewTask, end_reports, is_failure, is_stop
+from swarmtui.explain.faults import is_halted
 from swarmtui.objects.events.data import recorded_state
 from swarmtui.objects.states import UpdateState
 from tests.console.support.story_turns import steps_of
@@ -60,3 +61,8 @@ def an_update_stops_both_tasks_of_a_slot(stories: Sequence[Story], reports: Repo
     stops = {end.object: end.time for end in end_reports(reports).values() if is_stop(end)}
     slots = [story.task for story in stories if story.task and {story.task.old_id, story.task.new_id} <= stops.keys()]
     return any(abs(stops[slot.old_id] - stops[slot.new_id]) < TOGETHER_S for slot in slots)
+
+
+def a_task_starts_after_its_leader_is_paused(stories, reports) -> bool:
+    starts = [(story.leader, step) for story in stories for step in story.steps if "which started it" in step.text]
+    return any(is_halted(leader, step.moment, reports.events) for leader, step in starts)
