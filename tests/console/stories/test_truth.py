@@ -14,7 +14,7 @@ from swarmtui.console.model import event_buffer
 from swarmtui.console.panes.teaching.story_pane import story_rows
 from swarmtui.console.stories.catalogue import NoReplay, Replay, election_replay, entry_replay, fault_replay
 from swarmtui.console.stories.reports import Reports
-from swarmtui.console.stories.story import Phase, Story, StoryFrame
+from swarmtui.console.stories.story import Kind, Phase, Story, StoryFrame
 from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.explain.event_fields import is_spec_change
 from swarmtui.explain.faults import is_fault_or_repair
@@ -23,6 +23,7 @@ from swarmtui.steps.words import entry_at
 from tests.console.support import story_situations
 from tests.console.support.late_stamps import (
     has_unordered_crash,
+    has_unordered_fault,
     slot_order,
     with_late_stamps,
 )
@@ -107,10 +108,18 @@ def all_stories(reports: Reports, first_index: int) -> list[Story]:
     return [replay.story for replay in replays if replay.story is not None]
 
 
-def check_late_stamps(stories: list[Story], late: Reports, first_index: int) -> None:
-    """Check that causes come first in the stories of the `late` reports. `stories` are those of the true times."""
+def of_changes(stories: list[Story]) -> list[Story]:
+    return [story for story in stories if story.kind not in (Kind.FAULT, Kind.LOST_QUORUM)]
+
+
+def check_late_stamps(stories: list[Story], reports: Reports, first_index: int, dice: random.Random) -> None:
+    """Check that causes come first, also if the reports are stamped late. `stories` are those of the true times."""
+    late = with_late_stamps(reports, dice)
     assert in_causal_order(late.events) == late.events
     late_stories = all_stories(late, first_index)
+    if has_unordered_fault(reports):
+        stories = of_changes(stories)
+        late_stories = of_changes(late_stories)
     for story, late_story in zip(stories, late_stories, strict=True):
         assert set(slot_order(late_story)) == set(slot_order(story)), late_story
         assert slot_order(late_story) == slot_order(story) or has_unordered_crash(story, late), late_story
@@ -150,7 +159,7 @@ def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8), sit
                         assert not list(impossible_actions(story, console.timeline))
                         drawn.append(story)
                     checked.update(step.phase for step in story.steps)
-                check_late_stamps(stories, with_late_stamps(reports, stamp_dice), first_index)
+                check_late_stamps(stories, reports, first_index, stamp_dice)
                 has_occurred = has_occurred or situation(stories, reports)
             if not has_occurred:
                 checked.clear()

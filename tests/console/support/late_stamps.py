@@ -8,7 +8,9 @@ import attrs
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Story
 from swarmtui.console.stories.task_facts import end_reports, is_stop, start_reports
+from swarmtui.explain.faults import is_fault_or_repair
 from swarmtui.objects.events import Event
+from swarmtui.objects.events.data import Replacement
 
 DELAY_MAX_S = 0.05  # of each node, and again of each event
 
@@ -38,6 +40,16 @@ def has_unordered_crash(story: Story, reports: Reports) -> bool:
         return False
     starts_first = any(event.object == start.object and "starts first" in event.text for event in reports.events)
     return starts_first and abs(end.time - start.time) <= 2 * DELAY_MAX_S
+
+
+def has_unordered_fault(reports: Reports) -> bool:
+    """Whether a fault began or ended just after the leader had replaced a task. `reports` have the true times.
+
+    No message orders those two, so with late stamps that task may be told in the story of the later fault.
+    """
+    replaced_at = [event.time for event in reports.events if Replacement.from_event(event)]
+    faults = filter(is_fault_or_repair, reports.events)
+    return any(0 <= fault.time - time <= 2 * DELAY_MAX_S for fault in faults for time in replaced_at)
 
 
 def slot_order(story: Story) -> list[Phase]:
