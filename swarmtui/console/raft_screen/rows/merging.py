@@ -66,8 +66,7 @@ class MergedRows:
             _repeat(earlier, row)
         else:
             return self._append(row)
-        earlier.positions += row.positions
-        earlier.is_routine &= row.is_routine
+        earlier.add_steps_of(row)
         return number
 
     def _append(self, row: Row) -> int:

@@ -75,3 +75,8 @@ class Row:
     def parties(self) -> list[Arrow | str]:
         """Who takes part: the arrows of messages, or the nodes of an event. A fault of the network has none."""
         return [*self.arrows, *self.nodes]
+
+    def add_steps_of(self, other: Row) -> None:
+        """Let this row stand for the steps of a row that is merged into it."""
+        self.positions += other.positions
+        self.is_routine &= other.is_routine
