@@ -18,6 +18,15 @@ from swarmtui.engine.removal import is_reusable, remove_containers
 from swarmtui.engine.responses import Json
 
 
+def keeps_reusable_containers(directory: Path, *, is_temporary: bool) -> bool:
+    """If the project was moved or `.swarmtui/` deleted, nobody has asked for the containers' files to be deleted.
+
+    `directory` is .swarmtui/nodes/NAME. That it exists proves nothing, because the next `up` may have made it again.
+    """
+    is_state_gone = not read_text_or_empty(directory / RUN_NAME)
+    return keeps_containers(directory.parents[1]) or (is_state_gone and not is_temporary)
+
+
 def main() -> int:
     address, node_path, cluster_id, node_id, run, *flags = sys.argv[1:]
     directory = Path(node_path)
@@ -28,9 +37,7 @@ def main() -> int:
         return bool(container["Labels"].get(RUN) == run)
 
     labels = {CLUSTER: cluster_id, NODE: node_id}
-    # If the project was moved or `.swarmtui/` deleted, nobody has asked for the containers' files to be deleted.
-    is_state_gone = not directory.is_dir() and TEMPORARY_FLAG not in flags
-    is_kept = is_state_gone or keeps_containers(directory.parents[1])  # `directory` is .swarmtui/nodes/NAME
+    is_kept = keeps_reusable_containers(directory, is_temporary=TEMPORARY_FLAG in flags)
     try:
         trio.run(partial(remove_containers, address, labels, keep_reusable=is_kept, where=is_of_this_run))
     except (EngineAway, EngineRefused) as error:
