@@ -92,8 +92,11 @@ def test_a_real_tasks_memory_is_what_docker_reports(one_node_swarm, real_shell):
     one_node_swarm.create_service("hog", "--limit-memory=64m", command="dd if=/dev/zero bs=32M count=1 | sleep 1000")
     wait_for(lambda: one_node_swarm.running_tasks("hog"), "its task")
 
+    # The containers of earlier tests may still be stopping.
+    (container,) = one_node_swarm.docker("ps", "--quiet", "--filter=label=com.docker.swarm.service.name=hog").split()
+
     def by_docker():
-        return one_node_swarm.docker("stats", "--no-stream", "--format", "{{.MemUsage}} {{.PIDs}}")
+        return one_node_swarm.docker("stats", "--no-stream", "--format", "{{.MemUsage}} {{.PIDs}}", container)
 
     def agrees():
         expected = by_docker()

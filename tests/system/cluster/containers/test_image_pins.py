@@ -22,11 +22,16 @@ pytestmark = [
 WEB = {
     "image": "app:latest",
     "container_name": "front",
-    "command": ["sh", "-c", 'test "$$WORD" != bad && exec sleep 999'],
+    "command": ["sleep", "999"],
     "restart": "always",
     "stop_grace_period": "0s",
     "deploy": {"update_config": {"failure_action": "rollback", "monitor": "1s"}, "rollback_config": {"monitor": "1s"}},
 }
+
+
+def instructions(word: str) -> list[str]:
+    """With the word `bad`, a container cannot start. A busy engine could report an exit too late for `up -d`."""
+    return [f"ENV WORD={word}", *(['ENTRYPOINT ["/missing"]'] if word == "bad" else [])]
 
 
 def test_restarts_and_rollbacks_keep_the_image_and_only_an_update_takes_a_newer_one(
@@ -35,7 +40,7 @@ def test_restarts_and_rollbacks_keep_the_image_and_only_an_update_takes_a_newer_
     def move_name(word: str) -> None:
         """Point app:latest at a new image, as a pull would."""
         container = engine.docker("create", IMAGE, "true").stdout.decode().strip()
-        engine.docker("commit", "--change", f"ENV WORD={word}", container, "app:latest")
+        engine.docker("commit", *(f"--change={line}" for line in instructions(word)), container, "app:latest")
         engine.docker("rm", container)
 
     def word() -> str:
@@ -65,7 +70,7 @@ def test_restarts_and_rollbacks_keep_the_image_and_only_an_update_takes_a_newer_
 
 
 class BuiltProject:
-    """A service whose image is built from a word. The word `bad` makes it exit."""
+    """A service whose image is built from a word."""
 
     def __init__(self, cluster: RealCluster, engine: OwnEngine) -> None:
         self.run, self._directory, self._engine = cluster.run, cluster.directory, engine
@@ -74,7 +79,8 @@ class BuiltProject:
         compose(cluster, {"web": web | {"build": "."}})
 
     def set_word(self, word: str) -> None:
-        (self._directory / "Dockerfile").write_text(f"FROM {IMAGE}\nENV WORD={word} TEST={self._name}\n")
+        lines = [f"FROM {IMAGE}", *instructions(word), f"ENV TEST={self._name}"]
+        (self._directory / "Dockerfile").write_text("\n".join(lines))
 
     def up(self, word: str, expect: int = 0) -> str:
         self.set_word(word)
