@@ -2,13 +2,11 @@
 
 import json
 
-import psutil
 import pytest
 
-from swarmtui.datadir.host_info import running_host
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for
-from tests.system.cluster.real_cluster import RealCluster, is_alive
+from tests.system.cluster.real_cluster import RealCluster
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -71,11 +69,7 @@ def test_a_service_that_has_left_the_file_is_stopped_after_a_crash_too(cluster: 
     ports = [f"{free_port()}:auto"]
     write_project(cluster, old=service("old", ports=ports))
     cluster.run("up", "-d")
-    host = psutil.Process(running_host(cluster.directory / ".swarmtui").pid)
-    processes = [host, *host.children(recursive=True)]
-    for process in processes:
-        process.kill()
-    wait_for(lambda: not any(map(is_alive, processes)), "the crash")
+    cluster.kill_everything()
     write_project(cluster, new=service("new", ports=ports))
     cluster.run("up", "-d")
     wait_for(lambda: running(cluster) == ["new"], "only the new service")
