@@ -18,7 +18,7 @@ def orphans_to_check(file: ClusterFile, stack: str, tables: TableSnapshot) -> li
 
 
 def old_tasks_to_check(file: ClusterFile, stack: str, tables: TableSnapshot) -> list[Task]:
-    """Return the tasks of orphans and of removed services that are not known to have ended."""
+    """Return the stack's tasks that may still run, although the file no longer declares their service."""
     orphans = _orphans_by_id(file, stack, tables)
     stored_ids = {service.id for service in tables.services}
     old_tasks = []
@@ -58,7 +58,7 @@ def _orphans_by_id(file: ClusterFile, stack: str, tables: TableSnapshot) -> dict
     """Return the file's orphans, and also the services of the project's own files that it does not declare.
 
     The second kind matters for `up -f ../other.yaml`. The project's `db` is no orphan of that file, because it did not
-    come from there, but a service of that file may use db's volume.
+    come from there, but a service of that file may use db's volume. For a stack, both kinds are its own services.
     """
     declared = {*file.services, *file.inactive_services}
     undeclared = (service for service in tables.services if service.name not in declared)

@@ -1,9 +1,13 @@
 """Decides whether a posted service's named volume is the cluster's or the engine's. It does no I/O.
 
-Docker's API has no field for `external`. But `docker stack deploy` gives the volumes that a stack owns its prefix and
-its label. Those are the cluster's, as with `swarmtui stack deploy`. Any other name means the engine's volume of that
-name, unless the cluster already has such a volume. That exception exists because up to 0.7.0 every posted volume was
-the cluster's, and a service from then must not lose its data.
+Docker's API has no field for `external`, so the first of these rules that applies decides:
+
+1. A volume that the service already has stays what it is.
+2. A volume with its stack's prefix and label is the cluster's. `docker stack deploy` gives those to a stack's own.
+3. A name means what it means for the other services that mount it.
+4. A volume is the cluster's if the cluster already has one of that name, or if the engine does not answer. Up to 0.7.0
+   every posted volume was the cluster's, and a service from then must not lose its data.
+5. Any other name means the engine's volume.
 """
 
 from collections.abc import Sequence
@@ -44,7 +48,7 @@ def choose_volume(
     `old_mounts` are the service's current mounts, and `all_mounts` those of all services. `in_engine` is None if the
     engine did not answer.
     """
-    is_clusters_already = mount in old_mounts  # the engine's volume would be marked as external there
+    is_clusters_already = mount in old_mounts  # `mount` is not external, so an equal old one was not either
     was_external = any(other.external and other.source == mount.source for other in old_mounts)
     if is_owned_by_stack(mount, stack) and not was_external:  # a service keeps the engine's volume that has its data
         return _as_stack_volume(mount, in_engine, is_clusters_already=is_clusters_already)
@@ -71,8 +75,8 @@ def _as_cluster_volume(
     if full_name == mount.source:
         return VolumeChoice()  # the engine's volume of this name is the cluster's, so there are no two to confuse
     # Inside a stack, a name without its prefix comes from `external` or `name` in the stack file.
-    may_mean_engines = in_engine.has_plain_volume or not mount.source.startswith(prefix_of(stack))
-    if not may_mean_engines:
+    is_outside_its_stack = bool(stack) and not mount.source.startswith(prefix_of(stack))
+    if not in_engine.has_plain_volume and not is_outside_its_stack:
         return VolumeChoice()
     # The user may believe that the volume is external, and so safe from `down --volumes`.
     # That danger lasts, so this warning is repeated on every update.
@@ -88,11 +92,7 @@ def is_owned_by_stack(mount: Mount, stack: str) -> bool:
 def is_engines_volume(
     mount: Mount, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
 ) -> bool:
-    """Whether the name means the engine's volume.
-
-    An earlier choice for the same name stands: first the service's own, and then that of any service. Without one, it
-    is the engine's unless the cluster has such a volume.
-    """
+    """Whether the name means the engine's volume: by the service's mounts, all services' mounts, or else the engine."""
     for mounts in (old_mounts, all_mounts):
         same_volume = [other for other in mounts if is_named_volume(other) and other.source == mount.source]
         if same_volume:

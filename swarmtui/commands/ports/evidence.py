@@ -65,36 +65,34 @@ def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, Servi
     checkout = f"the other checkout in {shared.holder.checkout}"
     cause = f"{shared.setting} has a port of {checkout}, so {shared.service} would use that checkout's data"
 
-    service_of_port = _service_of_port(start, services)
+    declared = declared_ports(services.values()) | {change.old: change.service for change in start.tcp_changes}
     fixed = fixed_ports(services.values())
     # The setting means our service with that port, or else the one that has it in the other checkout.
-    server = service_of_port.get(shared.port) or fixed.get(shared.port) or shared.holder.bound_by
+    server = declared.get(shared.port) or fixed.get(shared.port) or shared.holder.bound_by
     if server not in services:
-        return Evidence(server, _change_setting(start, cause))
-
-    is_declared = shared.port in service_of_port
-    ports_of_server = [port for port, service in service_of_port.items() if service == server]
-    if not is_declared and ports_of_server:
-        # The file gives `db` port 5100, but it listens on its default, 5432.
-        file_port = ports_of_server[-1]  # the file's own number, since the old numbers of moved ports come last
-        edit = f"have {server} listen on $PORT, and put its port {file_port} in {shared.setting}"
-        problem = _edit_and_move(start, cause, edit)
-    elif not is_declared or shared.port in fixed:
-        # The file gives `db` no port, or "5432:5432". Neither can move.
-        edit = f"in the ports of {server}, {auto_port_hint(PortConfig(shared.port))}"
-        problem = _edit_and_move(start, cause, edit)
-    elif start.has_new_numbers:
-        # The port has moved, and the setting has not followed.
         problem = _change_setting(start, cause)
-    else:
-        # The file gives `db` port 5432, which can move.
+    elif shared.port not in declared:  # the file does not publish it, so it cannot move
+        problem = _edit_and_move(start, cause, _edit_for_undeclared_port(start, shared, services[server]))
+    elif shared.port in fixed:  # as with "5432:5432": the program binds it itself, so it cannot move
+        problem = _edit_and_move(start, cause, _use_auto_port(server, shared.port))
+    elif start.has_new_numbers:  # it has moved, and the setting has not followed
+        problem = _change_setting(start, cause)
+    else:  # as with "5432:auto": swarmtui forwards it, so it can move
         problem = _move(start, cause)
     return Evidence(server, problem)
 
 
-def _service_of_port(start: Start, services: Mapping[str, ServiceSpec]) -> dict[int, str]:
-    """Name the service of each port of the file. A port that has moved is listed with both numbers."""
-    return declared_ports(services.values()) | {change.old: change.service for change in start.tcp_changes}
+def _edit_for_undeclared_port(start: Start, shared: SharedPort, server: ServiceSpec) -> str:
+    """The server listens on its default, such as 5432. The file gives it another port, such as 5100, or none."""
+    old_numbers = [change.old for change in start.tcp_changes if change.service == server.name]
+    ports_in_file = old_numbers or list(declared_ports([server]))  # after a move, the spec has the new numbers
+    if not ports_in_file:
+        return _use_auto_port(server.name, shared.port)
+    return f"have {server.name} listen on $PORT, and put its port {ports_in_file[-1]} in {shared.setting}"
+
+
+def _use_auto_port(service: str, port: int) -> str:
+    return f"in the ports of {service}, {auto_port_hint(PortConfig(port))}"
 
 
 def _change_setting(start: Start, cause: str) -> PortProblem:
@@ -118,10 +116,10 @@ def judge_bound_port(start: Start, taken: TakenPort, *, is_held_by_cluster: bool
     cause = f"{taken}, so {join_names(callers)} would use that server"
     if not is_held_by_cluster:
         problem = PortProblem(cause, f"stop it, or use it on purpose with: {_instead_of(taken.service, start)}")
-    elif start.services[taken.service].task_template.is_container:
+    elif start.services[taken.service].task_template.is_container:  # the engine can publish it at any number
         problem = _move(start, cause)
-    else:
-        problem = PortProblem(cause, f"in the ports of {taken.service}, {auto_port_hint(PortConfig(taken.port))}")
+    else:  # a process has to learn its new number first
+        problem = PortProblem(cause, _use_auto_port(taken.service, taken.port))
     return Evidence(taken.service, problem)
 
 

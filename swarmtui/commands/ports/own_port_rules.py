@@ -23,9 +23,7 @@ class OwnPortFacts(Struct, frozen=True, kw_only=True):
     services: Sequence[ServiceSpec]  # all of the project's files
     selected_names: Collection[str]  # the services that this command starts
     disabled_names: Collection[str] = ()  # the services of inactive profiles
-    # From `scaled_to_zero_after`, so by a file or a command. It is left empty if `earlier` lists none, because after
-    # `swarmtui scale db=0` the running host itself stops guarding db's port.
-    without_replicas: Collection[str] = ()
+    without_replicas: Collection[str] = ()  # after this command, if known; see `scaled_to_zero_after`
     moved: PortTable | None = None  # the new numbers, if `--free-ports` has moved the ports
 
 
@@ -43,29 +41,31 @@ def scaled_to_zero_after(before: Iterable[str], selected: Iterable[ServiceSpec],
 
 def choose_own_ports(facts: OwnPortFacts, options: UpOptions) -> OwnPorts:
     """Return the record that replaces `facts.earlier`."""
-    zero_by_user = _zero_by_user(facts, options)
+    given_up = _given_up(facts, options)
     recorded_ports = facts.earlier.ports if facts.is_running else ()  # their services still run
     if facts.moved is None:
         ports = _unmoved_ports(facts, options, recorded_ports)
     else:
         ports = _moved_ports(facts.moved, facts.selected_names, recorded_ports)
-    own_ports = tuple(own for own in ports if own.service not in zero_by_user)
-    return OwnPorts(own_ports, tuple(sorted(zero_by_user)))
+    own_ports = tuple(own for own in ports if own.service not in given_up)
+    return OwnPorts(own_ports, tuple(sorted(given_up)))
 
 
-def _zero_by_user(facts: OwnPortFacts, options: UpOptions) -> set[str]:
-    """Name the services that a command has scaled to 0. A 0 in a file is not remembered, since the file may change."""
-    zero_in_files = _zero_in_files(facts.services)
-    not_from_files = {name for name in facts.without_replicas if name not in zero_in_files}
-    return not_from_files | _zero_in_options(options)
+def _given_up(facts: OwnPortFacts, options: UpOptions) -> set[str]:
+    """Name the services to record as replaced by another server, because a command has scaled them to 0.
+
+    A 0 in a file is not recorded, because the file may change. One from `swarmtui scale` need not be, because the
+    running host sees it.
+    """
+    return (set(facts.without_replicas) - _zero_in_files(facts.services)) | _zero_in_options(options)
 
 
 def _unmoved_ports(facts: OwnPortFacts, options: UpOptions, recorded_ports: Iterable[OwnPort]) -> list[OwnPort]:
     """Return the file's ports, except those of services that get no tasks."""
     recorded_names = {own.service for own in recorded_ports}
     disabled_and_idle = {name for name in facts.disabled_names if name not in recorded_names}
-    zero_by_file = _zero_in_files(facts.services) - _positive_in_options(options)
-    without_tasks = zero_by_file | disabled_and_idle
+    still_zero_after_scale = _zero_in_files(facts.services) - _positive_in_options(options)
+    without_tasks = still_zero_after_scale | disabled_and_idle
     ports = declared_ports(spec for spec in facts.services if spec.name not in without_tasks)
     return [OwnPort(port, name) for port, name in ports.items()]
 

@@ -38,7 +38,8 @@ async def record_own_ports(context: Context, options: UpOptions, project: Loaded
         return
     earlier = read_own_ports(project.directory)
     scaled_to_zero = set()
-    if earlier.scaled_to_zero:  # otherwise the host knows of the others, and a plain `up` need not ask it
+    # Asking the cluster takes time, and is needed only to see whether a recorded service has been scaled up since.
+    if earlier.scaled_to_zero:
         scaled_to_zero = await find_scaled_to_zero(context, options, project)
     facts = OwnPortFacts(
         earlier=earlier,
