@@ -4,7 +4,7 @@ Docker's API has no field for `external`, so the first of these rules that appli
 
 1. A volume that the service already has stays what it is.
 2. A volume with its stack's prefix and label is the cluster's. `docker stack deploy` gives those to a stack's own.
-3. A name means what it means for the other services that mount it.
+3. A name means what it means for the other services that mount it. If they disagree, it is the cluster's.
 4. A volume is the cluster's if the cluster already has one of that name, or if the engine does not answer. Up to 0.7.0
    every posted volume was the cluster's, and a service from then must not lose its data.
 5. Any other name means the engine's volume.
@@ -49,8 +49,9 @@ def choose_volume(
     engine did not answer.
     """
     is_clusters_already = mount in old_mounts  # `mount` is not external, so an equal old one was not either
-    was_external = any(other.external and other.source == mount.source for other in old_mounts)
-    if is_owned_by_stack(mount, stack) and not was_external:  # a service keeps the engine's volume that has its data
+    is_engines_already = any(other.external and other.source == mount.source for other in old_mounts)
+    # Rules 1 and 2 agree on a stack's volume, unless the service has it as the engine's.
+    if is_owned_by_stack(mount, stack) and not is_engines_already:
         return _as_stack_volume(mount, in_engine, is_clusters_already=is_clusters_already)
     if not is_clusters_already and is_engines_volume(mount, old_mounts, all_mounts, in_engine):
         return VolumeChoice(is_external=True)
@@ -58,7 +59,7 @@ def choose_volume(
 
 
 def _as_stack_volume(mount: Mount, in_engine: InEngine | None, *, is_clusters_already: bool) -> VolumeChoice:
-    """Give the cluster a stack's volume, with a warning if the engine has another one of that name."""
+    """Give the cluster a stack's volume, and warn once if the engine has another one of that name."""
     if not is_clusters_already and in_engine is not None and in_engine.is_ambiguous(mount.source):
         return VolumeChoice(warning=_describe_choice(mount, in_engine))
     return VolumeChoice()
@@ -93,11 +94,11 @@ def is_engines_volume(
     mount: Mount, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
 ) -> bool:
     """Whether the name means the engine's volume: by the service's mounts, all services' mounts, or else the engine."""
-    for mounts in (old_mounts, all_mounts):
+    for mounts in (old_mounts, all_mounts):  # rules 1 and 3
         same_volume = [other for other in mounts if is_named_volume(other) and other.source == mount.source]
         if same_volume:
             return all(other.external for other in same_volume)
-    return in_engine is not None and not in_engine.has_cluster_volume
+    return in_engine is not None and not in_engine.has_cluster_volume  # rules 4 and 5
 
 
 def _describe_choice(mount: Mount, in_engine: InEngine) -> str:

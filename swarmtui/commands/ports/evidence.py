@@ -32,10 +32,10 @@ class Evidence(Struct, frozen=True):
 
 def problems_to_report(found: Sequence[Evidence], env_file_problem: PortProblem | None) -> list[PortProblem]:
     """A missing `.env` is reported in place of the problems that it may have caused."""
+    if env_file_problem is None or not any(evidence.may_lack_variables for evidence in found):
+        return [evidence.problem for evidence in found]
     unrelated = [evidence.problem for evidence in found if not evidence.may_lack_variables]
-    if env_file_problem is not None and len(unrelated) < len(found):
-        return [env_file_problem, *unrelated]
-    return [evidence.problem for evidence in found]
+    return [env_file_problem, *unrelated]
 
 
 def judge_unmovable_port(start: Start, spec: ServiceSpec, port: int, holder: PortHolder) -> Evidence:
@@ -88,7 +88,8 @@ def _edit_for_undeclared_port(start: Start, shared: SharedPort, server: ServiceS
     ports_in_file = old_numbers or list(declared_ports([server]))  # after a move, the spec has the new numbers
     if not ports_in_file:
         return _use_auto_port(server.name, shared.port)
-    return f"have {server.name} listen on $PORT, and put its port {ports_in_file[-1]} in {shared.setting}"
+    port = ports_in_file[-1]  # a guess, if the server has several
+    return f"have {server.name} listen on $PORT, and put its port {port} in {shared.setting}"
 
 
 def _use_auto_port(service: str, port: int) -> str:
@@ -176,6 +177,7 @@ def judge_declared_ports(
         cause = f"the other checkout in {holder.checkout} has port {port} of {ports[port]}"
         problem = _move(start, f"{cause}, so this one's processes may use its servers")
         found.append(Evidence(ports[port], problem))
-        if env_file_problem is not None:  # both are reported, because copying `.env` does not free the port
+        # Copying `.env` does not free the port. So that is evidence of its own, and does not replace the problem above.
+        if env_file_problem is not None:
             found.append(Evidence(ports[port], env_file_problem, may_lack_variables=True))
     return found

@@ -23,12 +23,14 @@ class OwnPortFacts(Struct, frozen=True, kw_only=True):
     services: Sequence[ServiceSpec]  # all of the project's files
     selected_names: Collection[str]  # the services that this command starts
     disabled_names: Collection[str] = ()  # the services of inactive profiles
-    without_replicas: Collection[str] = ()  # after this command, if known; see `scaled_to_zero_after`
+    # The result of `scaled_to_zero_after`. It shows which of `earlier.scaled_to_zero` are still at 0, so it is left
+    # empty if there are none.
+    without_replicas: Collection[str] = ()
     moved: PortTable | None = None  # the new numbers, if `--free-ports` has moved the ports
 
 
 def scaled_to_zero_after(before: Iterable[str], selected: Iterable[ServiceSpec], options: UpOptions) -> set[str]:
-    """Name the services that will have no replicas after this command. `before` names those that have none now.
+    """Name the services that will have no replicas after this command. `before` are at 0 by earlier commands.
 
     Each step overrides the ones above it.
     """
@@ -54,10 +56,12 @@ def choose_own_ports(facts: OwnPortFacts, options: UpOptions) -> OwnPorts:
 def _given_up(facts: OwnPortFacts, options: UpOptions) -> set[str]:
     """Name the services to record as replaced by another server, because a command has scaled them to 0.
 
-    A 0 in a file is not recorded, because the file may change. One from `swarmtui scale` need not be, because the
-    running host sees it.
+    The result becomes the record's `scaled_to_zero`. It may lack a service that `swarmtui scale` has set to 0. That is
+    harmless, because the running host also looks at the replicas.
     """
-    return (set(facts.without_replicas) - _zero_in_files(facts.services)) | _zero_in_options(options)
+    # A 0 in a file is not recorded, because the file may change.
+    still_given_up = set(facts.without_replicas) - _zero_in_files(facts.services)
+    return still_given_up | _zero_in_options(options)
 
 
 def _unmoved_ports(facts: OwnPortFacts, options: UpOptions, recorded_ports: Iterable[OwnPort]) -> list[OwnPort]:
