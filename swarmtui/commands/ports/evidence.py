@@ -1,6 +1,7 @@
 """Turns each taken port that `refusals` has found into a cause and a remedy, unless it is harmless.
 
-A caller is a program that may connect to a port. Ports move when `--free-ports` gives the project other numbers.
+A caller is a program that may connect to a port.
+Ports move when the project gets other numbers, with `--free-ports` or in a temporary cluster.
 A checkout is a copy of the same repository, such as a second Git worktree.
 """
 
@@ -23,7 +24,7 @@ from swarmtui.util.prose import join_names
 
 
 class Evidence(Struct, frozen=True):
-    """`service` is the server that the callers mean to reach, or "" if that is unknown. The file may lack it."""
+    """`service` is the one that the callers mean to reach, or "" if unknown. Perhaps only another checkout has it."""
 
     service: str
     problem: PortProblem
@@ -43,14 +44,15 @@ def judge_unmovable_port(start: Start, spec: ServiceSpec, port: int, holder: Por
     return Evidence(spec.name, PortProblem(f"{fixed.cause}, and it is taken by {holder}", fixed.remedy))
 
 
-def describe_fixed_port(spec: ServiceSpec, port: int, project: LoadedProject) -> PortProblem:
+def describe_fixed_port(spec: ServiceSpec, target_port: int, project: LoadedProject) -> PortProblem:
     """Describe a port that a program binds itself. The remedy needs the published number that the file has."""
-    configs = spec.endpoint_spec.ports
-    published = next((config.published_port for config in configs if config.target_port == port), port)
+    published_by_target = {config.target_port: config.published_port for config in reversed(spec.endpoint_spec.ports)}
+    published_now = published_by_target.get(target_port, target_port)
     changes = project.ports.table.changes if project.ports is not None else ()
-    old = next((change.old for change in changes if change.new == published), published)
-    cause = f"port {port} of {spec.name} cannot move, because the program listens on it itself"
-    return PortProblem(cause, auto_port_hint(PortConfig(old)))
+    old_by_new = {change.new: change.old for change in changes}
+    published_in_file = old_by_new.get(published_now, published_now)  # the same, unless it has moved
+    cause = f"port {target_port} of {spec.name} cannot move, because the program listens on it itself"
+    return PortProblem(cause, auto_port_hint(PortConfig(published_in_file)))
 
 
 def judge_port_of_other_cluster(start: Start, taken: TakenPort) -> Evidence:
@@ -112,14 +114,18 @@ def _edit_and_move(start: Start, cause: str, edit: str) -> PortProblem:
 
 
 def judge_bound_port(start: Start, taken: TakenPort, *, is_held_by_cluster: bool) -> Evidence:
-    """For example, `db` would bind port 5432 itself, and another server already listens there."""
+    """For example, `db` would bind port 5432 itself, and another server already listens there.
+
+    A server that the user has started by hand may be the one that they want. Another cluster's has another project's
+    data, so then the remedy is to give `db` another port.
+    """
     callers = start.callers_by_dependency()[taken.service]
     cause = f"{taken}, so {join_names(callers)} would use that server"
     if not is_held_by_cluster:
         problem = PortProblem(cause, f"stop it, or use it on purpose with: {_instead_of(taken.service, start)}")
     elif start.services[taken.service].task_template.is_container:  # the engine can publish it at any number
         problem = _move(start, cause)
-    else:  # a process has to learn its new number first
+    else:  # a process must listen on $PORT, so that swarmtui can choose the number
         problem = PortProblem(cause, _use_auto_port(taken.service, taken.port))
     return Evidence(taken.service, problem)
 

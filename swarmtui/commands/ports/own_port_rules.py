@@ -23,9 +23,8 @@ class OwnPortFacts(Struct, frozen=True, kw_only=True):
     services: Sequence[ServiceSpec]  # all of the project's files
     selected_names: Collection[str]  # the services that this command starts
     disabled_names: Collection[str] = ()  # the services of inactive profiles
-    # The result of `scaled_to_zero_after`. It shows which of `earlier.scaled_to_zero` are still at 0, so it is left
-    # empty if there are none.
-    without_replicas: Collection[str] = ()
+    # The result of `scaled_to_zero_after`. To save time, it is left empty if `earlier.scaled_to_zero` is.
+    zero_after_command: Collection[str] = ()
     moved: PortTable | None = None  # the new numbers, if `--free-ports` has moved the ports
 
 
@@ -43,33 +42,32 @@ def scaled_to_zero_after(before: Iterable[str], selected: Iterable[ServiceSpec],
 
 def choose_own_ports(facts: OwnPortFacts, options: UpOptions) -> OwnPorts:
     """Return the record that replaces `facts.earlier`."""
-    given_up = _given_up(facts, options)
+    zero_by_user = _zero_by_user(facts, options)
     recorded_ports = facts.earlier.ports if facts.is_running else ()  # their services still run
     if facts.moved is None:
         ports = _unmoved_ports(facts, options, recorded_ports)
     else:
         ports = _moved_ports(facts.moved, facts.selected_names, recorded_ports)
-    own_ports = tuple(own for own in ports if own.service not in given_up)
-    return OwnPorts(own_ports, tuple(sorted(given_up)))
+    own_ports = tuple(own for own in ports if own.service not in zero_by_user)
+    return OwnPorts(own_ports, tuple(sorted(zero_by_user)))
 
 
-def _given_up(facts: OwnPortFacts, options: UpOptions) -> set[str]:
-    """Name the services to record as replaced by another server, because a command has scaled them to 0.
+def _zero_by_user(facts: OwnPortFacts, options: UpOptions) -> set[str]:
+    """Name the services that a command has scaled to 0. A 0 in a file is not recorded, because the file may change.
 
-    The result becomes the record's `scaled_to_zero`. It may lack a service that `swarmtui scale` has set to 0. That is
-    harmless, because the running host also looks at the replicas.
+    Without `zero_after_command`, this misses a 0 from `swarmtui scale`. That is harmless, because the running host
+    skips every service without replicas (`find_guarded_ports`).
     """
-    # A 0 in a file is not recorded, because the file may change.
-    still_given_up = set(facts.without_replicas) - _zero_in_files(facts.services)
-    return still_given_up | _zero_in_options(options)
+    not_by_files = set(facts.zero_after_command) - _zero_in_files(facts.services)
+    return not_by_files | _zero_in_options(options)
 
 
 def _unmoved_ports(facts: OwnPortFacts, options: UpOptions, recorded_ports: Iterable[OwnPort]) -> list[OwnPort]:
     """Return the file's ports, except those of services that get no tasks."""
     recorded_names = {own.service for own in recorded_ports}
     disabled_and_idle = {name for name in facts.disabled_names if name not in recorded_names}
-    still_zero_after_scale = _zero_in_files(facts.services) - _positive_in_options(options)
-    without_tasks = still_zero_after_scale | disabled_and_idle
+    zero_in_files_unless_raised = _zero_in_files(facts.services) - _positive_in_options(options)
+    without_tasks = zero_in_files_unless_raised | disabled_and_idle
     ports = declared_ports(spec for spec in facts.services if spec.name not in without_tasks)
     return [OwnPort(port, name) for port, name in ports.items()]
 

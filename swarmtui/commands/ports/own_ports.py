@@ -47,7 +47,7 @@ async def record_own_ports(context: Context, options: UpOptions, project: Loaded
         services=all_services(project),
         selected_names=project.services.keys(),
         disabled_names=project.file.disabled_services,
-        without_replicas=scaled_to_zero,
+        zero_after_command=scaled_to_zero,
         moved=project.ports.table if project.ports is not None else None,
     )
     marker = choose_own_ports(facts, options)
