@@ -67,11 +67,12 @@ def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, Servi
     checkout = f"the other checkout in {shared.holder.checkout}"
     cause = f"{shared.setting} has a port of {checkout}, so {shared.service} would use that checkout's data"
 
+    # After a move the specs have the new numbers, so the file's old ones are added.
     declared = declared_ports(services.values()) | {change.old: change.service for change in start.tcp_changes}
     fixed = fixed_ports(services.values())
     # The setting means our service with that port, or else the one that has it in the other checkout.
     server = declared.get(shared.port) or fixed.get(shared.port) or shared.holder.bound_by
-    if server not in services:
+    if server not in services:  # the project has no such server
         problem = _change_setting(start, cause)
     elif shared.port not in declared:  # the file does not publish it, so it cannot move
         problem = _edit_and_move(start, cause, _edit_for_undeclared_port(start, shared, services[server]))
@@ -117,7 +118,7 @@ def judge_bound_port(start: Start, taken: TakenPort, *, is_held_by_cluster: bool
     """For example, `db` would bind port 5432 itself, and another server already listens there.
 
     A server that the user has started by hand may be the one that they want. Another cluster's has another project's
-    data, so then the remedy is to give `db` another port.
+    data, so then the remedy is to let db's port move.
     """
     callers = start.callers_by_dependency()[taken.service]
     cause = f"{taken}, so {join_names(callers)} would use that server"

@@ -1,9 +1,14 @@
 """Decides which of the file's ports are meant for the project's own services. It does no I/O.
 
 The hosts of other clusters read the result, and refuse this project's tasks at those ports (`markers.own_ports`).
-The user asks for another server by scaling its service to 0. That lasts until the service is scaled up or reset.
-Unless the project's ports have moved, a service also has no port if its file gives it no replicas, or if its profile is
-inactive and it does not run.
+
+A service's ports are left out if:
+
+- a command has scaled it to 0, which asks for another server until the service is scaled up or reset;
+- its file gives it no replicas, and `--scale` gives it none either;
+- its profile is inactive, and it does not run.
+
+Once the project's ports have moved, only the first case counts.
 """
 
 from collections.abc import Collection, Iterable, Sequence
@@ -20,10 +25,11 @@ from swarmtui.objects.specs import ServiceSpec, replicas_of
 class OwnPortFacts(Struct, frozen=True, kw_only=True):
     earlier: OwnPorts  # what the last `up` recorded
     is_running: bool  # the cluster, before this command
-    services: Sequence[ServiceSpec]  # all of the project's files
+    services: Sequence[ServiceSpec]  # every service of the project's files
     selected_names: Collection[str]  # the services that this command starts
     disabled_names: Collection[str] = ()  # the services of inactive profiles
-    # The result of `scaled_to_zero_after`. To save time, it is left empty if `earlier.scaled_to_zero` is.
+    # The result of `scaled_to_zero_after`. It is computed only if the last `up` recorded a service at 0, to see whether
+    # that has been scaled up since. Otherwise it is empty.
     zero_after_command: Collection[str] = ()
     moved: PortTable | None = None  # the new numbers, if `--free-ports` has moved the ports
 
@@ -63,7 +69,7 @@ def _zero_by_user(facts: OwnPortFacts, options: UpOptions) -> set[str]:
 
 
 def _unmoved_ports(facts: OwnPortFacts, options: UpOptions, recorded_ports: Iterable[OwnPort]) -> list[OwnPort]:
-    """Return the file's ports, except those of services that get no tasks."""
+    """Return the file's ports, except those of services to which the files or profiles give no tasks."""
     recorded_names = {own.service for own in recorded_ports}
     disabled_and_idle = {name for name in facts.disabled_names if name not in recorded_names}
     zero_in_files_unless_raised = _zero_in_files(facts.services) - _positive_in_options(options)
