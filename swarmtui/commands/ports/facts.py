@@ -5,7 +5,7 @@ from msgspec import Struct
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.evidence import describe_fixed_port
+from swarmtui.commands.ports.evidence.taken_ports import describe_fixed_port
 from swarmtui.commands.ports.moved.choose import fixed_ports
 from swarmtui.commands.ports.problems import PortProblem
 from swarmtui.commands.ports.refusals import find_port_problem

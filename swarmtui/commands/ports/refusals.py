@@ -10,16 +10,14 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.ports.evidence import (
-    Evidence,
+from swarmtui.commands.ports.evidence.checkouts import judge_declared_ports, judge_default_ports
+from swarmtui.commands.ports.evidence.record import Evidence, problems_to_report
+from swarmtui.commands.ports.evidence.settings import judge_setting
+from swarmtui.commands.ports.evidence.taken_ports import (
     judge_bound_port,
-    judge_declared_ports,
-    judge_default_ports,
     judge_old_port,
     judge_port_of_other_cluster,
-    judge_setting,
     judge_unmovable_port,
-    problems_to_report,
 )
 from swarmtui.commands.ports.guarded import refuses_our_tasks
 from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports

@@ -7,15 +7,13 @@ import pytest
 from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.loading.loaded_project import ChosenPorts, LoadedProject
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.evidence import (
-    Evidence,
+from swarmtui.commands.ports.evidence.checkouts import judge_declared_ports, judge_default_ports
+from swarmtui.commands.ports.evidence.record import Evidence, problems_to_report
+from swarmtui.commands.ports.evidence.settings import judge_setting
+from swarmtui.commands.ports.evidence.taken_ports import (
     judge_bound_port,
-    judge_declared_ports,
-    judge_default_ports,
     judge_old_port,
-    judge_setting,
     judge_unmovable_port,
-    problems_to_report,
 )
 from swarmtui.commands.ports.problems import PortProblem, join_problems
 from swarmtui.commands.ports.start import Start
