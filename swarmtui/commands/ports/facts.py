@@ -5,7 +5,7 @@ from msgspec import Struct
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.evidence.taken_ports import describe_fixed_port
+from swarmtui.commands.ports.evidence.taken_ports import describe_unmovable_port
 from swarmtui.commands.ports.moved.choose import fixed_ports
 from swarmtui.commands.ports.problems import PortProblem
 from swarmtui.commands.ports.refusals import find_port_problem
@@ -32,6 +32,6 @@ async def read_port_facts(
     warnings = describe_shared_ports(await find_shared_ports(context, project, services))
     if moves_ports:
         for port, name in fixed_ports(services).items():
-            warnings.append(str(describe_fixed_port(project.services[name], port, project)))
+            warnings.append(str(describe_unmovable_port(project.services[name], port, project)))
         warnings += await describe_old_ports(context, project, services)
     return PortFacts(warnings=tuple(warnings))

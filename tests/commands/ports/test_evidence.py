@@ -33,6 +33,7 @@ TAKEN = TakenPort("db", 5432, PortHolder())
 MOVED = ChosenPorts(PortTable(changes=(MovedPort("db", 5432, 20000),)), {})
 FREE_PORTS = "give this project its own ports with: swarmtui up --free-ports"
 AUTO = 'in the ports of db, use "5432:auto" and have the program listen on $PORT'
+AUTO_8000 = AUTO.replace("5432", "8000")
 ON_PURPOSE = "change it, or use that server on purpose with: swarmtui up --no-deps"
 
 
@@ -68,7 +69,7 @@ def start_of(*specs: ServiceSpec, ports: ChosenPorts | None = None, verb: str = 
             OTHER,
             None,
             "db",
-            f"have db listen on $PORT, and put its port 8000 in DATABASE_URL; then {FREE_PORTS}",
+            f"{AUTO_8000}, and put 8000 in DATABASE_URL; then {FREE_PORTS}",
         ),
         (db(PortConfig(20000)), OTHER, MOVED, "db", ON_PURPOSE),
         (db(), OTHER, None, "", ON_PURPOSE),
@@ -96,6 +97,11 @@ def test_the_remedy_for_a_bound_port_depends_on_its_holder(template, verb, is_he
     problem = judge_bound_port(start, TAKEN, is_held_by_cluster=is_held_by_cluster).problem
     cause = "port 5432 of db is taken by another program, so web would use that server"
     assert problem == PortProblem(cause, remedy, advises_free_ports=remedy == FREE_PORTS)
+
+
+def test_the_remedy_for_a_bound_target_keeps_the_published_port():
+    start = start_of(WEB, db(PortConfig(8000, 5432)))
+    assert judge_bound_port(start, TAKEN, is_held_by_cluster=True).problem.remedy == AUTO_8000
 
 
 @pytest.mark.parametrize(

@@ -60,8 +60,8 @@ MUTATIONS = (
         name="a-guarded-old-port-excuses-a-missing-env-file",
         rule="a worktree without .env is refused at another checkout's port",
         file="swarmtui/commands/ports/evidence/taken_ports.py",
-        old="if refuses_callers and not lacks_env_file:",
-        new="if refuses_callers:",
+        old="= refuses_callers and not lacks_env_file",
+        new="= refuses_callers",
         tests=("tests/commands/ports/test_evidence.py",),
     ),
     Mutation(

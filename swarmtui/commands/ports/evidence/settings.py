@@ -1,13 +1,20 @@
 """Chooses the remedy for a setting, such as web's DATABASE_URL, that has a port of another checkout.
 
-The setting is meant for a server, such as `db`. If the project has that server and its port can move, `--free-ports`
-changes the setting too. Otherwise the user must first edit the file, or change the setting.
+The setting is meant for a server, such as `db`. If it has 5432, the remedy depends on the ports of db in the file:
+
+"5432:auto"   use `--free-ports`, which changes the setting too
+"5432:5432"   first make it "5432:auto", because a port that the program binds cannot move
+"8000:5432"   first make it "8000:auto", and put 8000 in the setting
+none          first add "5432:auto"
+"8000:auto"   first have db listen on $PORT instead of its default, and put 8000 in the setting
+
+If the project has no such server, or the port has moved without the setting, the user must change the setting.
 """
 
 from collections.abc import Mapping
 
 from swarmtui.commands.ports.evidence.record import Evidence
-from swarmtui.commands.ports.evidence.remedies import advise_move, auto_port_edit
+from swarmtui.commands.ports.evidence.remedies import advise_move, auto_port_edit, published_port_in_file
 from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
 from swarmtui.commands.ports.problems import PortProblem
 from swarmtui.commands.ports.start import Start
@@ -20,37 +27,44 @@ def judge_setting(start: Start, shared: SharedPort, services: Mapping[str, Servi
     checkout = f"the other checkout in {shared.holder.checkout}"
     cause = f"{shared.setting} has a port of {checkout}, so {shared.service} would use that checkout's data"
 
-    ports_in_file = _ports_in_file(start, services)
-    bound_ports = fixed_ports(services.values())
-    # The setting means our service with that port, or else the one that has it in the other checkout.
-    server = ports_in_file.get(shared.port) or bound_ports.get(shared.port) or shared.holder.bound_by
-
-    if server not in services:  # the project has no such server
+    server = services.get(_server_meant_by(start, shared, services))
+    if server is None:
+        return Evidence("", _advise_other_setting(start, cause))
+    if edit := _edit_before_move(start, shared, server):
+        problem = _advise_edit(start, cause, edit)
+    elif start.has_new_numbers:  # the port has moved without the setting
         problem = _advise_other_setting(start, cause)
-    elif shared.port not in ports_in_file:  # it cannot move, because the file does not publish it
-        problem = _advise_edit(start, cause, _edit_for_unpublished_port(start, shared, services[server]))
-    elif shared.port in bound_ports:  # it cannot move, because the program binds it, as with "5432:5432"
-        problem = _advise_edit(start, cause, auto_port_edit(server, shared.port))
-    elif start.has_new_numbers:  # it has moved, and the setting has not followed
-        problem = _advise_other_setting(start, cause)
-    else:  # it can move, because swarmtui forwards it, as with "5432:auto"
+    else:
         problem = advise_move(start, cause)
-    return Evidence(server, problem)
+    return Evidence(server.name, problem)
 
 
-def _ports_in_file(start: Start, services: Mapping[str, ServiceSpec]) -> dict[int, str]:
-    """Name the service of each published port. After a move the specs have the new numbers, so add the old ones."""
-    old_ports = {change.old: change.service for change in start.tcp_changes}
-    return declared_ports(services.values()) | old_ports
+def _server_meant_by(start: Start, shared: SharedPort, services: Mapping[str, ServiceSpec]) -> str:
+    """Name our service with the setting's port, or else the one that has it in the other checkout."""
+    for spec in services.values():
+        if shared.port in _published_ports(start, spec):
+            return spec.name
+    return fixed_ports(services.values()).get(shared.port) or shared.holder.bound_by
 
 
-def _edit_for_unpublished_port(start: Start, shared: SharedPort, server: ServiceSpec) -> str:
-    """The server listens on its default, such as 5432. The file gives it another port, such as 5100, or none."""
-    old_numbers = [change.old for change in start.tcp_changes if change.service == server.name]
-    numbers_in_file = old_numbers or list(declared_ports([server]))  # after a move, the spec has the new numbers
-    if not numbers_in_file:
+def _published_ports(start: Start, spec: ServiceSpec) -> list[int]:
+    """Return the numbers that the file publishes. After a move the spec has the new ones, so use the old ones."""
+    old_by_new = {change.new: change.old for change in start.tcp_changes}
+    return [old_by_new.get(port, port) for port in declared_ports([spec])]
+
+
+def _edit_before_move(start: Start, shared: SharedPort, server: ServiceSpec) -> str:
+    """Return the edit without which the setting's port cannot move, or ""."""
+    if shared.port in fixed_ports([server]):  # "5432:5432" or "8000:5432"
+        port = published_port_in_file(server, shared.port, start.project)
+        edit = auto_port_edit(server.name, port)
+        return edit if port == shared.port else f"{edit}, and put {port} in {shared.setting}"
+    published_ports = _published_ports(start, server)
+    if shared.port in published_ports:  # "5432:auto"
+        return ""
+    if not published_ports:
         return auto_port_edit(server.name, shared.port)
-    port = numbers_in_file[-1]  # a guess, if the server has several
+    port = published_ports[-1]  # "8000:auto"; a guess, if the server has several
     return f"have {server.name} listen on $PORT, and put its port {port} in {shared.setting}"
 
 
