@@ -1,7 +1,7 @@
 """Decides which of the file's ports are meant for the project's own services. It does no I/O.
 
 The hosts of other clusters read the result, and refuse this project's tasks at those ports (`markers.own_ports`).
-So a port is left out if its service does not run and the user may want another server there.
+So a port is left out where the user may want another server: always after a command has scaled its service to 0.
 """
 
 from collections.abc import Collection, Sequence
@@ -45,7 +45,7 @@ def _moved_ports(facts: OwnPortFacts, moved: PortTable) -> list[OwnPort]:
     """Return the old numbers, at which a program that has missed the move would reach another server.
 
     The files and profiles leave none out, because the user has asked for separate ports.
-    A port is served if its service runs at the new number: this command starts it, or an earlier one has.
+    A port is served if this command or an earlier one has selected its service, which then has the new number.
     """
     served_before = (own.service for own in facts.recorded_ports if own.is_served)
     served = {*facts.selected_names, *served_before}

@@ -12,6 +12,10 @@ pytestmark = pytest.mark.slow
 AFTER_MIGRATION = {"migrate": {"condition": "service_completed_successfully"}}
 
 
+def guarded_ports(world: World) -> list[int]:
+    return sorted(own.port for own in read_own_ports(world.cluster_directory).ports)
+
+
 @pytest.mark.parametrize(("line", "starts"), [("up -d", True), ("run web true", True), ("restart web", False)])
 @simulated
 async def test_up_and_run_start_a_stopped_dependency(world: World, line: str, starts: bool) -> None:
@@ -198,12 +202,38 @@ async def test_a_changed_compose_file_brings_back_no_override_file(world: World)
 
 @simulated
 async def test_the_port_of_an_inactive_profile_may_lead_to_another_clusters_server(world: World) -> None:
-    def guarded_ports() -> list[int]:
-        return sorted(own.port for own in read_own_ports(world.cluster_directory).ports)
-
     compose(world, db={"ports": ["5432:auto"], "profiles": ["local"]}, cache={"ports": ["6379:auto"]}, worker={})
     await world.must("up -d worker")
-    assert guarded_ports() == [6379]
+    assert guarded_ports(world) == [6379]
     await world.must("--profile local up -d")
     await world.must("up -d")
-    assert guarded_ports() == [5432, 6379]
+    assert guarded_ports(world) == [5432, 6379]
+
+
+@pytest.mark.parametrize("is_stopped", [False, True])
+@pytest.mark.parametrize("change", ["none", "scale", "edit"])
+@simulated
+async def test_a_port_is_guarded_again_once_its_service_has_replicas(
+    world: World, change: str, is_stopped: bool
+) -> None:
+    compose(world, db={"ports": ["5432:auto"]}, web={})
+    await world.must("up -d --scale db=0")
+    if change == "scale":
+        await world.must("scale db=1")
+    if change == "edit":
+        compose(world, db={"ports": ["5432:auto"], "deploy": {"replicas": 2}}, web={})
+    if is_stopped:
+        await world.must("down")
+    await world.must("up -d")
+    assert ("db" in running(world)) == (change != "none")
+    assert guarded_ports(world) == ([] if change == "none" else [5432])
+
+
+@simulated
+async def test_an_edited_count_ends_no_scale_to_zero_until_it_is_applied(world: World) -> None:
+    compose(world, db={"ports": ["5432:auto"]}, web={})
+    await world.must("up -d --scale db=0")
+    compose(world, db={"ports": ["5432:auto"], "deploy": {"replicas": 2}}, web={})
+    await world.must("up -d web")
+    assert running(world) == ["web"]
+    assert guarded_ports(world) == []
