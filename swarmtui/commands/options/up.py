@@ -110,7 +110,7 @@ class UpOptions:
 
     @property
     def run_without_dependencies(self) -> str:
-        """The user's `run` with --no-deps. Without its words, the service's own command would run instead."""
+        """The user's `run` or `up` with --no-deps. Without its words, `run` would run the service's own command."""
         return self.typed.with_options(options=["--no-deps"])
 
     @property

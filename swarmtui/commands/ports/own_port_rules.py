@@ -1,7 +1,8 @@
 """Decides which of the file's ports are meant for the project's own services. It does no I/O.
 
 The hosts of other clusters read the result, and refuse this project's tasks at those ports (`markers.own_ports`).
-So a port is left out where the user may want another server: always after a command has scaled its service to 0.
+So a port is left out where the user may want another server, as after `up --scale db=0`.
+A later `stop db` or `scale db=0` changes no record: our host then stops watching that port (`find_guarded_ports`).
 """
 
 from collections.abc import Collection, Sequence
@@ -16,7 +17,7 @@ from swarmtui.objects.specs import ServiceSpec
 
 
 class OwnPortFacts(Struct, frozen=True, kw_only=True):
-    services: Sequence[ServiceSpec]  # every service of the project's files
+    services: Sequence[ServiceSpec]  # of the project's files, also those that are not selected
     selected_names: Collection[str]  # the services that this command starts
     disabled_names: Collection[str]  # the services of inactive profiles
     zero: ZeroReplicas  # the services without replicas after this command
@@ -44,8 +45,9 @@ def _unmoved_ports(facts: OwnPortFacts) -> list[OwnPort]:
 def _moved_ports(facts: OwnPortFacts, moved: PortTable) -> list[OwnPort]:
     """Return the old numbers, at which a program that has missed the move would reach another server.
 
-    The files and profiles leave none out, because the user has asked for separate ports.
+    Services without tasks are listed too, because the user has asked for separate ports.
     A port is served if this command or an earlier one has selected its service, which then has the new number.
+    There, even a task that was started with `--no-deps` is refused.
     """
     served_before = (own.service for own in facts.recorded_ports if own.is_served)
     served = {*facts.selected_names, *served_before}

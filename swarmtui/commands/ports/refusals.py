@@ -1,6 +1,6 @@
 """Finds evidence that a program which is about to start would reach another server than the project's own.
 
-Nothing is changed. The user asks for that server with `--no-deps`, or by scaling its service to 0 (`own_ports`).
+Nothing is changed. The user asks for that server with `--no-deps`, or by scaling its service to 0 (`zero_replicas`).
 `_FINDERS`, at the end, says when each kind of evidence is looked for. `evidence` judges what the probes find.
 """
 
@@ -10,6 +10,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.ports.evidence.checkouts import judge_declared_ports, judge_default_ports
 from swarmtui.commands.ports.evidence.record import Evidence, problems_to_report
 from swarmtui.commands.ports.evidence.settings import judge_setting
@@ -22,8 +23,8 @@ from swarmtui.commands.ports.evidence.taken_ports import (
 from swarmtui.commands.ports.guarded import refuses_our_tasks
 from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
 from swarmtui.commands.ports.moved.missing_addresses import find_callers_without_address
-from swarmtui.commands.ports.own_ports import all_services, find_scaled_to_zero
 from swarmtui.commands.ports.problems import PortProblem, join_problems, missing_env_file
+from swarmtui.commands.ports.scaled_to_zero import find_scaled_to_zero
 from swarmtui.commands.ports.start import Start
 from swarmtui.commands.ports.taken.bound import find_taken_bound_ports
 from swarmtui.commands.ports.taken.by_cluster import (

@@ -12,8 +12,8 @@ from pathlib import Path
 
 from swarmtui.agent.containers.data_uses import read_run
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.loading.loaded_project import LoadedProject
-from swarmtui.commands.ports.own_ports import all_services
 from swarmtui.commands.ports.problems import PortProblem
 from swarmtui.commands.ports.taken.port import dependents_of
 from swarmtui.commands.resources.declared_volumes import ask_engine

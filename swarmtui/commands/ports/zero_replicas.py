@@ -14,7 +14,7 @@ from swarmtui.objects.specs import ServiceSpec, replicas_of
 
 
 class ZeroReplicas(Struct, frozen=True):
-    """The names of the services without replicas. They are kept apart, because only a command's 0 is recorded."""
+    """The names of the services without replicas. A file's 0 is read anew by each command; a command's is not."""
 
     by_files: frozenset[str] = frozenset()
     by_commands: frozenset[str] = frozenset()  # `up --scale db=0` or `scale db=0`

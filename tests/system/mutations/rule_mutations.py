@@ -73,6 +73,14 @@ MUTATIONS = (
         tests=("tests/commands/ports/test_own_port_rules.py",),
     ),
     Mutation(
+        name="an-edited-count-keeps-its-port-unguarded",
+        rule="a count that is edited in the file ends a command's 0",
+        file="swarmtui/commands/ports/zero_replicas.py",
+        old=" and not gets_new_count",
+        new="",
+        tests=("tests/commands/ports/test_zero_replicas.py",),
+    ),
+    Mutation(
         name="run-replaces-the-kept-files",
         rule="only up replaces the files that a cluster keeps",
         file="swarmtui/commands/loading/file_rules.py",

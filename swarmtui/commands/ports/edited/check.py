@@ -10,7 +10,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.loading.cluster_files import read_unselected_services
+from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
 from swarmtui.commands.loading.shell import shell_of_cluster
@@ -83,13 +83,7 @@ def _tcp_ports(spec: ServiceSpec) -> set[int]:
 
 def _callers(project: LoadedProject, name: str) -> list[ServiceSpec]:
     """Return each process that requires the service. One that is not selected would start later, unchecked."""
-    assert isinstance(project.source, SelectedFiles)
-    file = project.source.file
-    if project.ports is None:
-        specs = [*file.services.values(), *read_unselected_services(project.source.resolved, file)]
-    else:
-        specs = list(project.ports.services.values())
-    services = [Service(id="", spec=spec) for spec in specs]
+    services = [Service(id="", spec=spec) for spec in all_services(project)]
     find = index_by_name(services)
     return [service.spec for service in services if find(name) in called_dependencies(service, find)]
 

@@ -211,6 +211,18 @@ def test_a_process_with_an_address_in_its_code_is_refused_beside_another_checkou
     second.run("up", "-d", "--scale", "db=1")
 
 
+def test_a_service_without_replicas_refuses_no_start_of_another_one(checkout: Worktree, port: int) -> None:
+    main = checkout("shop")
+    write_compose_file(main, f"{port}:auto")
+    second = checkout("second")
+    main.run("up", "-d", "db")
+    (second.directory / ".env").write_text("")
+    assert f"has port {port} of db" in second.run("up", "-d", "docs", expect=1).stderr
+    file = second.directory / "compose.yaml"
+    file.write_text(file.read_text().replace("db: {", "db: {deploy: {replicas: 0}, "))
+    second.run("up", "-d", "docs")
+
+
 def test_only_a_checkout_of_the_same_repository_is_turned_away(checkout: Worktree, port: int) -> None:
     main = checkout("shop")
     write_compose_file(main, f"{port}:auto")
