@@ -1,8 +1,13 @@
 """Decides which of the file's ports are meant for the project's own services. It does no I/O.
 
-The hosts of other clusters read the result, and refuse this project's tasks at those ports (`markers.own_ports`).
-So a port is left out where the user may want another server, as after `up --scale db=0`.
-A later `stop db` or `scale db=0` changes no record: our host then stops watching that port (`find_guarded_ports`).
+Other clusters refuse this project's tasks at the recorded ports (`markers.own_ports`).
+So a port is left out if the user may want another server there:
+
+The service                                 Its port    Its old port, after --free-ports
+has 0 replicas by `up --scale`              left out    left out
+has 0 replicas in its file                  left out    recorded
+is in an inactive profile and does not run  left out    recorded
+any other                                   recorded    recorded
 """
 
 from collections.abc import Collection, Sequence
@@ -20,36 +25,33 @@ class OwnPortFacts(Struct, frozen=True, kw_only=True):
     services: Sequence[ServiceSpec]  # of the project's files, also those that are not selected
     selected_names: Collection[str]  # the services that this command starts
     disabled_names: Collection[str]  # the services of inactive profiles
-    zero: ZeroReplicas  # the services without replicas after this command
+    zero: ZeroReplicas  # the services that the files or `up --scale` leave without replicas
     recorded_ports: Sequence[OwnPort]  # of the last `up`, if its cluster still runs
     moved: PortTable | None  # the new numbers, if `--free-ports` has moved the ports
 
 
 def choose_own_ports(facts: OwnPortFacts) -> OwnPorts:
     """Return the record that replaces the last one."""
-    ports = _unmoved_ports(facts) if facts.moved is None else _moved_ports(facts, facts.moved)
-    own_ports = tuple(own for own in ports if own.service not in facts.zero.by_commands)
-    return OwnPorts(own_ports, scaled_to_zero=tuple(sorted(facts.zero.by_commands)))
+    ports = _unmoved_ports(facts) if facts.moved is None else _old_ports(facts, facts.moved)
+    return OwnPorts(tuple(ports), scaled_to_zero=tuple(sorted(facts.zero.by_commands)))
 
 
 def _unmoved_ports(facts: OwnPortFacts) -> list[OwnPort]:
-    """Return the file's ports, except those of services to which the files or profiles give no tasks."""
     # An earlier `up --profile` may have started a service that this one leaves running.
     recorded_names = {own.service for own in facts.recorded_ports}
     disabled_and_idle = {name for name in facts.disabled_names if name not in recorded_names}
-    without_tasks = facts.zero.by_files | disabled_and_idle
-    ports = declared_ports(spec for spec in facts.services if spec.name not in without_tasks)
+    left_out = facts.zero.by_commands | facts.zero.by_files | disabled_and_idle
+    ports = declared_ports(spec for spec in facts.services if spec.name not in left_out)
     return [OwnPort(port, name) for port, name in ports.items()]
 
 
-def _moved_ports(facts: OwnPortFacts, moved: PortTable) -> list[OwnPort]:
+def _old_ports(facts: OwnPortFacts, moved: PortTable) -> list[OwnPort]:
     """Return the old numbers, at which a program that has missed the move would reach another server.
 
-    Services without tasks are listed too, because the user has asked for separate ports.
-    A port is served if this command or an earlier one has selected its service, which then has the new number.
-    There, even a task that was started with `--no-deps` is refused.
+    A task that was started with `--no-deps` may normally reach that server. It may not if the port `is_served`, which
+    means that this `up` or an earlier one has started the port's service at the new number.
     """
     served_before = (own.service for own in facts.recorded_ports if own.is_served)
     served = {*facts.selected_names, *served_before}
-    ports = {change.old: change.service for change in moved.tcp_changes}
+    ports = {change.old: change.service for change in moved.tcp_changes if change.service not in facts.zero.by_commands}
     return [OwnPort(port, name, is_served=name in served) for port, name in ports.items()]

@@ -33,14 +33,18 @@ async def record_own_ports(context: Context, options: UpOptions, project: Loaded
         own_ports_marker(project.directory).write(marker if marker != OwnPorts() else None, durable=False)
 
 
-async def correct_own_ports(context: Context, options: UpOptions, project: LoadedProject) -> None:
-    """Record them again once the cluster has started, because it could not be asked whether a 0 still holds."""
+async def recheck_zeros_after_start(context: Context, options: UpOptions, project: LoadedProject) -> None:
+    """Before the start, the services of `up --scale db=0` were kept unchecked. Drop those that have replicas again."""
     if read_own_ports(project.directory).scaled_to_zero:
         await record_own_ports(context, options, project, is_running=True)
 
 
 async def _still_at_zero(context: Context, project: LoadedProject, recorded: Collection[str]) -> Collection[str]:
-    """Drop the recorded services that have got replicas again. If no cluster answers, keep them all."""
+    """Drop the recorded services that have got replicas again. If no cluster answers, keep them all.
+
+    None is added. After `swarmtui scale db=0` the port stays in the record, so that it counts again after `db=1`.
+    Meanwhile our host does not ask other clusters to refuse it (`find_guarded_ports`).
+    """
     if not recorded:  # the usual case, which saves the time for a request
         return ()
     at_zero = await ask_for_zero_by_commands(context, project)

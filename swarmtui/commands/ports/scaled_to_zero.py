@@ -1,4 +1,4 @@
-"""Gathers the facts for `zero_replicas`: which services earlier commands have scaled to 0."""
+"""Asks the cluster which services commands have scaled to 0, and applies the rules of `zero_replicas`."""
 
 from contextlib import suppress
 

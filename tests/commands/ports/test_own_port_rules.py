@@ -9,6 +9,7 @@ from swarmtui.objects.moved_ports.table import MovedPort, PortTable
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
 
 DB = ServiceSpec("db", endpoint_spec=EndpointSpec((PortConfig(5432),)))
+OTHER_DB = ServiceSpec("other", endpoint_spec=DB.endpoint_spec)
 MOVED = PortTable(changes=(MovedPort("db", 5432, 20000),))
 GUARDED = OwnPorts((OwnPort(5432, "db"),))
 SERVED = OwnPorts((OwnPort(5432, "db", is_served=True),))
@@ -32,6 +33,7 @@ FIRST_UP = {
         ({"selected_names": ()}, GUARDED),
         ({"zero": ZERO_BY_COMMAND}, GIVEN_UP),
         ({"zero": ZERO_BY_FILE}, OwnPorts()),
+        ({"services": [OTHER_DB, DB], "zero": ZERO_BY_COMMAND}, OwnPorts((OwnPort(5432, "other"),), ("db",))),
         ({"disabled_names": ["db"]}, OwnPorts()),
         ({"disabled_names": ["db"], "recorded_ports": GUARDED.ports}, GUARDED),
         ({"moved": MOVED}, SERVED),

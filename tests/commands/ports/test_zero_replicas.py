@@ -5,7 +5,7 @@ import pytest
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.zero_replicas import ZeroReplicas, zero_by_earlier_commands, zero_replicas_after
 from swarmtui.objects.records import Service
-from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
+from swarmtui.objects.specs import ReplicatedJobMode, ReplicatedMode, ServiceSpec
 
 DB = ServiceSpec("db")
 AT_ZERO = ServiceSpec("db", mode=ReplicatedMode(0))
@@ -13,6 +13,10 @@ NAMES = frozenset({"db"})
 SCALE_TO_ZERO = {"scale": (("db", 0),)}
 SCALE_UP = {"scale": (("db", 1),)}
 RESET = {"reset": ("db",)}
+
+
+def job(count: int, max_concurrent: int = 2) -> ServiceSpec:
+    return ServiceSpec("db", mode=ReplicatedJobMode(replicas=count, max_concurrent=max_concurrent))
 
 
 @pytest.mark.parametrize(
@@ -43,6 +47,7 @@ def test_zero_replicas_last_until_the_service_is_scaled_up_or_reset(earlier, spe
         (AT_ZERO, DB, [ServiceSpec("db", mode=ReplicatedMode(2))], False),
         (AT_ZERO, AT_ZERO, [AT_ZERO], False),
         (AT_ZERO, None, [], False),
+        (job(0), job(2), [job(2, max_concurrent=1)], True),
     ],
 )
 def test_an_edited_count_ends_a_commands_zero(spec, file_spec, selected, is_zero):
