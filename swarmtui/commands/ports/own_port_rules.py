@@ -3,11 +3,13 @@
 Other clusters refuse this project's tasks at the recorded ports (`markers.own_ports`).
 So a port is left out if the user may want another server there:
 
-The service                                 Its port    Its old port, after --free-ports
-has 0 replicas by `up --scale`              left out    left out
-has 0 replicas in its file                  left out    recorded
-is in an inactive profile and does not run  left out    recorded
-any other                                   recorded    recorded
+The service                                     Without --free-ports  With --free-ports
+has 0 replicas by `up --scale`                  left out              left out
+has 0 replicas in its file                      left out              recorded
+is in an inactive profile, and was not started  left out              recorded
+any other                                       recorded              recorded
+
+`--free-ports` asks to stay apart from other clusters, so then only an explicit `--scale db=0` allows their server.
 """
 
 from collections.abc import Collection, Sequence
@@ -37,9 +39,8 @@ def choose_own_ports(facts: OwnPortFacts) -> OwnPorts:
 
 
 def _unmoved_ports(facts: OwnPortFacts) -> list[OwnPort]:
-    # An earlier `up --profile` may have started a service that this one leaves running.
-    recorded_names = {own.service for own in facts.recorded_ports}
-    disabled_and_idle = {name for name in facts.disabled_names if name not in recorded_names}
+    started_earlier = {own.service for own in facts.recorded_ports}  # as by `up --profile`; this `up` does not stop it
+    disabled_and_idle = {name for name in facts.disabled_names if name not in started_earlier}
     left_out = facts.zero.by_commands | facts.zero.by_files | disabled_and_idle
     ports = declared_ports(spec for spec in facts.services if spec.name not in left_out)
     return [OwnPort(port, name) for port, name in ports.items()]
@@ -48,8 +49,8 @@ def _unmoved_ports(facts: OwnPortFacts) -> list[OwnPort]:
 def _old_ports(facts: OwnPortFacts, moved: PortTable) -> list[OwnPort]:
     """Return the old numbers, at which a program that has missed the move would reach another server.
 
-    A task that was started with `--no-deps` may normally reach that server. It may not if the port `is_served`, which
-    means that this `up` or an earlier one has started the port's service at the new number.
+    A port is served if this `up` or an earlier one has selected its service.
+    Other clusters let a task of `--no-deps` through, unless the port is served (`guard.is_meant`).
     """
     served_before = (own.service for own in facts.recorded_ports if own.is_served)
     served = {*facts.selected_names, *served_before}

@@ -16,7 +16,7 @@ FILE_NAME = "own-ports.json"
 class OwnPort:
     port: int  # as in the file, even if it has moved
     service: str
-    is_served: bool = False  # it has moved, and the cluster runs the service at the new one
+    is_served: bool = False  # it has moved, and an `up` has selected its service
 
 
 @attrs.frozen

@@ -68,7 +68,7 @@ MUTATIONS = (
         name="a-running-profile-loses-its-port",
         rule="a running service of an inactive profile keeps its port",
         file="swarmtui/commands/ports/own_port_rules.py",
-        old=" if name not in recorded_names",
+        old=" if name not in started_earlier",
         new="",
         tests=("tests/commands/ports/test_own_port_rules.py",),
     ),
