@@ -6,7 +6,7 @@ So a port is left out if the user may want another server there:
 The service                                     Without --free-ports  With --free-ports
 has 0 replicas by `up --scale`                  left out              left out
 has 0 replicas in its file                      left out              recorded
-is in an inactive profile, and was not started  left out              recorded
+is in an inactive profile, and is not recorded  left out              recorded
 any other                                       recorded              recorded
 
 `--free-ports` asks to stay apart from other clusters, so then only an explicit `--scale db=0` allows their server.
@@ -17,7 +17,7 @@ from collections.abc import Collection, Sequence
 from msgspec import Struct
 
 from swarmtui.commands.ports.moved.choose import declared_ports
-from swarmtui.commands.ports.zero_replicas import ZeroReplicas
+from swarmtui.commands.ports.zero_replica_rules import ZeroReplicas
 from swarmtui.datadir.markers.own_ports import OwnPort, OwnPorts
 from swarmtui.objects.moved_ports.table import PortTable
 from swarmtui.objects.specs import ServiceSpec
@@ -39,8 +39,9 @@ def choose_own_ports(facts: OwnPortFacts) -> OwnPorts:
 
 
 def _unmoved_ports(facts: OwnPortFacts) -> list[OwnPort]:
-    started_earlier = {own.service for own in facts.recorded_ports}  # as by `up --profile`; this `up` does not stop it
-    disabled_and_idle = {name for name in facts.disabled_names if name not in started_earlier}
+    # A service with a recorded port is taken to run. An earlier `up --profile` has started it, and this one leaves it.
+    recorded_names = {own.service for own in facts.recorded_ports}
+    disabled_and_idle = {name for name in facts.disabled_names if name not in recorded_names}
     left_out = facts.zero.by_commands | facts.zero.by_files | disabled_and_idle
     ports = declared_ports(spec for spec in facts.services if spec.name not in left_out)
     return [OwnPort(port, name) for port, name in ports.items()]
@@ -49,8 +50,8 @@ def _unmoved_ports(facts: OwnPortFacts) -> list[OwnPort]:
 def _old_ports(facts: OwnPortFacts, moved: PortTable) -> list[OwnPort]:
     """Return the old numbers, at which a program that has missed the move would reach another server.
 
-    A port is served if this `up` or an earlier one has selected its service.
-    Other clusters let a task of `--no-deps` through, unless the port is served (`guard.is_meant`).
+    After `up --no-deps web`, web may use another cluster's db, unless an `up` has selected ours.
+    `is_served` records that, for `is_meant` in `host/network/guard.py`.
     """
     served_before = (own.service for own in facts.recorded_ports if own.is_served)
     served = {*facts.selected_names, *served_before}

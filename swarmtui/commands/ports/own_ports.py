@@ -7,8 +7,8 @@ from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.own_port_rules import OwnPortFacts, choose_own_ports
-from swarmtui.commands.ports.scaled_to_zero import find_still_at_zero
-from swarmtui.commands.ports.zero_replicas import zero_replicas_after
+from swarmtui.commands.ports.zero_replica_rules import zero_replicas_after
+from swarmtui.commands.ports.zero_replicas import find_still_at_zero
 from swarmtui.datadir.markers.own_ports import OwnPorts, own_ports_marker, read_own_ports
 
 

@@ -24,7 +24,6 @@ from swarmtui.commands.ports.guarded import refuses_our_tasks
 from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
 from swarmtui.commands.ports.moved.missing_addresses import find_callers_without_address
 from swarmtui.commands.ports.problems import PortProblem, join_problems, missing_env_file
-from swarmtui.commands.ports.scaled_to_zero import find_scaled_to_zero
 from swarmtui.commands.ports.start import Start
 from swarmtui.commands.ports.taken.bound import find_taken_bound_ports
 from swarmtui.commands.ports.taken.by_cluster import (
@@ -34,6 +33,7 @@ from swarmtui.commands.ports.taken.by_cluster import (
 from swarmtui.commands.ports.taken.other_checkouts import find_checkout_holders, find_shared_ports
 from swarmtui.commands.ports.taken.port import TakenPort, dependencies_among
 from swarmtui.commands.ports.unserved_calls import find_unserved_call
+from swarmtui.commands.ports.zero_replicas import find_scaled_to_zero
 from swarmtui.objects.fixed_ports import fixed_target_port
 from swarmtui.objects.moved_ports.address_text import USUAL_PORTS
 from swarmtui.objects.specs import ServiceSpec

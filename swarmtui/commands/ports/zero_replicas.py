@@ -1,45 +1,45 @@
-"""Decides which services have no replicas after a command, and why. It does no I/O.
+"""Finds the services that have no replicas, by the rules of `zero_replica_rules`.
 
-With 0 replicas the user asks for another server in the service's place, such as a database that they run by hand.
-A command's 0 lasts until the service is scaled up or reset, or gets an edited count from its file.
+A running cluster knows which services a command has scaled to 0. For a stopped one there is only the record that the
+last `up` has written (`markers.own_ports`). It lists those of `up --scale db=0`, and misses every later change.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection
+from contextlib import suppress
 
-from msgspec import Struct
-
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.loading.all_services import all_services
+from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.objects.records import Service
-from swarmtui.objects.specs import ServiceSpec, replicas_of
+from swarmtui.commands.ports.zero_replica_rules import zero_by_earlier_commands, zero_replicas_after
+from swarmtui.datadir.markers.own_ports import read_own_ports
+from swarmtui.util.errors import ExpectedError
 
 
-class ZeroReplicas(Struct, frozen=True):
-    """The names of the services without replicas. A file's 0 is read anew by each command; a command's is not."""
-
-    by_files: frozenset[str] = frozenset()
-    by_commands: frozenset[str] = frozenset()  # `up --scale db=0` or `scale db=0`
-
-
-def zero_replicas_after(options: UpOptions, services: Iterable[ServiceSpec], earlier: Iterable[str]) -> ZeroReplicas:
-    """`earlier` are the services that earlier commands have scaled to 0. The options override them, and the files."""
-    scale = dict(options.scale)
-    by_files = {spec.name for spec in services if replicas_of(spec.mode) == 0 and spec.name not in scale}
-    by_this_command = {name for name, replicas in scale.items() if replicas == 0}
-    by_earlier_commands = {name for name in earlier if name not in scale and name not in options.reset}
-    return ZeroReplicas(frozenset(by_files), frozenset(by_this_command | by_earlier_commands))
+async def find_scaled_to_zero(context: Context, options: UpOptions, project: LoadedProject) -> frozenset[str]:
+    """Name the services to which the files, this command or an earlier one give no replicas."""
+    earlier = await _ask_cluster(context, project)
+    if earlier is None:
+        earlier = set(read_own_ports(project.directory).scaled_to_zero)
+    zero = zero_replicas_after(options, all_services(project), earlier)
+    return zero.by_files | zero.by_commands
 
 
-def zero_by_earlier_commands(stored: Iterable[Service], selected: Mapping[str, ServiceSpec]) -> set[str]:
-    """Name the stored services that a command has scaled to 0, unless a `selected` spec is about to end that."""
-    names = set()
-    for service in stored:
-        had_replicas_in_file = service.file_spec is not None and replicas_of(service.file_spec.mode) != 0
-        gets_new_count = service.name in selected and is_count_edited(service, selected[service.name])
-        if replicas_of(service.mode) == 0 and had_replicas_in_file and not gets_new_count:
-            names.add(service.name)
-    return names
+async def find_still_at_zero(context: Context, project: LoadedProject, recorded: Collection[str]) -> Collection[str]:
+    """Return the record's services at 0, without those that have got replicas again.
+
+    A 0 from `scale db=0` is not added. That port must stay recorded, because `scale db=1` does not rewrite the record.
+    """
+    if not recorded:  # the usual case, which saves the time for a request
+        return ()
+    at_zero = await _ask_cluster(context, project)
+    return recorded if at_zero is None else at_zero.intersection(recorded)
 
 
-def is_count_edited(stored: Service, wanted: ServiceSpec) -> bool:
-    """Whether the file's count differs from the one that it had at the last `up`. It then replaces a command's."""
-    return stored.file_spec is not None and replicas_of(stored.file_spec.mode) != replicas_of(wanted.mode)
+async def _ask_cluster(context: Context, project: LoadedProject) -> set[str] | None:
+    """Name the services that earlier commands have scaled to 0. Return None if no running cluster answers."""
+    if project.existing_cluster is not None and context.machine.is_running(project.directory):
+        with suppress(ExpectedError):
+            async with context.machine.connect(project.directory) as cluster:
+                return zero_by_earlier_commands(await cluster.services.list(), project.services)
+    return None

@@ -3,7 +3,7 @@
 import pytest
 
 from swarmtui.commands.ports.own_port_rules import OwnPortFacts, choose_own_ports
-from swarmtui.commands.ports.zero_replicas import ZeroReplicas
+from swarmtui.commands.ports.zero_replica_rules import ZeroReplicas
 from swarmtui.datadir.markers.own_ports import OwnPort, OwnPorts
 from swarmtui.objects.moved_ports.table import MovedPort, PortTable
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec

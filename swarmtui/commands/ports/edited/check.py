@@ -23,7 +23,7 @@ from swarmtui.commands.ports.edited.rules import (
 )
 from swarmtui.commands.ports.taken.by_program import find_taken_by_program
 from swarmtui.commands.ports.taken.port import TakenPort
-from swarmtui.commands.ports.zero_replicas import is_count_edited
+from swarmtui.commands.ports.zero_replica_rules import is_count_edited
 from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.objects.fixed_ports import is_forwarded
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, settings_with_local_ports

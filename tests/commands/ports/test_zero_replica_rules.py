@@ -3,7 +3,7 @@
 import pytest
 
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.zero_replicas import ZeroReplicas, zero_by_earlier_commands, zero_replicas_after
+from swarmtui.commands.ports.zero_replica_rules import ZeroReplicas, zero_by_earlier_commands, zero_replicas_after
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedJobMode, ReplicatedMode, ServiceSpec
 
