@@ -1,15 +1,6 @@
 """Decides which of the file's ports are meant for the project's own services. It does no I/O.
 
-Other clusters refuse this project's tasks at the recorded ports (`markers.own_ports`).
-So a port is left out if the user may want another server there:
-
-The service                                     Without --free-ports  With --free-ports
-has 0 replicas by `up --scale`                  left out              left out
-has 0 replicas in its file                      left out              recorded
-is in an inactive profile, and is not recorded  left out              recorded
-any other                                       recorded              recorded
-
-`--free-ports` asks to stay apart from other clusters, so then only an explicit `--scale db=0` allows their server.
+`up` records them, and other clusters then refuse this project's tasks at those ports (`markers.own_ports`).
 """
 
 from collections.abc import Collection, Sequence
@@ -39,21 +30,29 @@ def choose_own_ports(facts: OwnPortFacts) -> OwnPorts:
 
 
 def _unmoved_ports(facts: OwnPortFacts) -> list[OwnPort]:
-    # A service with a recorded port is taken to run. An earlier `up --profile` has started it, and this one leaves it.
+    """Return the ports of the services that get tasks. For any other service, the user may want another server."""
+    # An earlier `up --profile` may have started a service that this one leaves running. It then has a recorded port.
     recorded_names = {own.service for own in facts.recorded_ports}
     disabled_and_idle = {name for name in facts.disabled_names if name not in recorded_names}
-    left_out = facts.zero.by_commands | facts.zero.by_files | disabled_and_idle
-    ports = declared_ports(spec for spec in facts.services if spec.name not in left_out)
+    without_tasks = facts.zero.by_commands | facts.zero.by_files | disabled_and_idle
+    ports = declared_ports(spec for spec in facts.services if spec.name not in without_tasks)
     return [OwnPort(port, name) for port, name in ports.items()]
 
 
 def _old_ports(facts: OwnPortFacts, moved: PortTable) -> list[OwnPort]:
-    """Return the old numbers, at which a program that has missed the move would reach another server.
+    """Return the old numbers of the moved ports, at which a program that has missed the move would find another server.
 
-    After `up --no-deps web`, web may use another cluster's db, unless an `up` has selected ours.
-    `is_served` records that, for `is_meant` in `host/network/guard.py`.
+    `--free-ports` asks to stay apart from other clusters, so only an explicit `up --scale db=0` leaves a port out.
     """
-    served_before = (own.service for own in facts.recorded_ports if own.is_served)
-    served = {*facts.selected_names, *served_before}
     ports = {change.old: change.service for change in moved.tcp_changes if change.service not in facts.zero.by_commands}
-    return [OwnPort(port, name, is_served=name in served) for port, name in ports.items()]
+    served_names = _served_names(facts)
+    return [OwnPort(port, name, is_served=name in served_names) for port, name in ports.items()]
+
+
+def _served_names(facts: OwnPortFacts) -> set[str]:
+    """Name the services that this `up` or an earlier one has selected.
+
+    `up --no-deps web` lets web use another cluster's db only if no `up` has selected ours.
+    """
+    served_before = {own.service for own in facts.recorded_ports if own.is_served}
+    return served_before.union(facts.selected_names)

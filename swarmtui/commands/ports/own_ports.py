@@ -8,7 +8,7 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.own_port_rules import OwnPortFacts, choose_own_ports
 from swarmtui.commands.ports.zero_replica_rules import zero_replicas_after
-from swarmtui.commands.ports.zero_replicas import find_still_at_zero
+from swarmtui.commands.ports.zero_replicas import find_scaled_up
 from swarmtui.datadir.markers.own_ports import OwnPorts, own_ports_marker, read_own_ports
 
 
@@ -17,13 +17,14 @@ async def record_own_ports(context: Context, options: UpOptions, project: Loaded
     if project.selection is None or project.file is None:
         return  # A temporary cluster has no record, and one that is resumed without its files keeps the last.
     last_record = read_own_ports(project.directory)
-    still_at_zero = await find_still_at_zero(context, project, last_record.scaled_to_zero)
+    recorded_at_zero = set(last_record.scaled_to_zero)
+    scaled_up = await find_scaled_up(context, project, recorded_at_zero)
     services = all_services(project)
     facts = OwnPortFacts(
         services=services,
         selected_names=project.services.keys(),
         disabled_names=project.file.disabled_services,
-        zero=zero_replicas_after(options, services, still_at_zero),
+        zero=zero_replicas_after(options, services, earlier=recorded_at_zero - scaled_up),
         recorded_ports=last_record.ports if is_running else (),
         moved=project.ports.table if project.ports is not None else None,
     )
@@ -33,6 +34,6 @@ async def record_own_ports(context: Context, options: UpOptions, project: Loaded
 
 
 async def recheck_zeros_after_start(context: Context, options: UpOptions, project: LoadedProject) -> None:
-    """A stopped cluster cannot say whether the recorded services still have 0 replicas. Now that it runs, ask it."""
+    """Write the record a second time, because a stopped cluster could not say whether a service has been scaled up."""
     if read_own_ports(project.directory).scaled_to_zero:
         await record_own_ports(context, options, project, is_running=True)

@@ -41,5 +41,5 @@ def zero_by_earlier_commands(stored: Iterable[Service], selected: Mapping[str, S
 
 
 def is_count_edited(stored: Service, wanted: ServiceSpec) -> bool:
-    """Whether the file's count differs from the one that it had at the last `up`. It then replaces a command's."""
+    """Whether the file's count differs from the one that the last `up` applied. It then replaces that of `scale`."""
     return stored.file_spec is not None and replicas_of(stored.file_spec.mode) != replicas_of(wanted.mode)

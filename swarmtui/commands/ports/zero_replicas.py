@@ -4,7 +4,6 @@ A running cluster knows which services a command has scaled to 0. For a stopped 
 last `up` has written (`markers.own_ports`). It lists those of `up --scale db=0`, and misses every later change.
 """
 
-from collections.abc import Collection
 from contextlib import suppress
 
 from swarmtui.commands.framework.command import Context
@@ -25,15 +24,12 @@ async def find_scaled_to_zero(context: Context, options: UpOptions, project: Loa
     return zero.by_files | zero.by_commands
 
 
-async def find_still_at_zero(context: Context, project: LoadedProject, recorded: Collection[str]) -> Collection[str]:
-    """Return the record's services at 0, without those that have got replicas again.
-
-    A 0 from `scale db=0` is not added. That port must stay recorded, because `scale db=1` does not rewrite the record.
-    """
-    if not recorded:  # the usual case, which saves the time for a request
-        return ()
-    at_zero = await _ask_cluster(context, project)
-    return recorded if at_zero is None else at_zero.intersection(recorded)
+async def find_scaled_up(context: Context, project: LoadedProject, once_at_zero: set[str]) -> set[str]:
+    """Name those of the services whose 0 has ended. If no cluster answers, none is known."""
+    if not once_at_zero:  # the usual case, which saves the time for a request
+        return set()
+    still_at_zero = await _ask_cluster(context, project)
+    return set() if still_at_zero is None else once_at_zero - still_at_zero
 
 
 async def _ask_cluster(context: Context, project: LoadedProject) -> set[str] | None:
