@@ -30,7 +30,7 @@ def choose_own_ports(facts: OwnPortFacts) -> OwnPorts:
 
 
 def _unmoved_ports(facts: OwnPortFacts) -> list[OwnPort]:
-    """Return the ports of the services that get tasks. For any other service, the user may want another server."""
+    """Return the file's ports. If a service is not meant to run, the user may want another server at its port."""
     # An earlier `up --profile` may have started a service that this one leaves running. It then has a recorded port.
     recorded_names = {own.service for own in facts.recorded_ports}
     disabled_and_idle = {name for name in facts.disabled_names if name not in recorded_names}
@@ -50,7 +50,7 @@ def _old_ports(facts: OwnPortFacts, moved: PortTable) -> list[OwnPort]:
 
 
 def _served_names(facts: OwnPortFacts) -> set[str]:
-    """Name the services that this `up` or an earlier one has selected.
+    """Name the services that an `up` has selected since the cluster started, including this one.
 
     `up --no-deps web` lets web use another cluster's db only if no `up` has selected ours.
     """

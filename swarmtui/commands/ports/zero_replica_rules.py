@@ -1,6 +1,6 @@
 """Decides to which services the files or a command give no replicas. It does no I/O.
 
-With 0 replicas the user asks for another server in the service's place, such as a database that they run by hand.
+With 0 replicas the user may want another server in the service's place, such as a database that they run by hand.
 A command's 0 lasts until the service is scaled up or reset, or gets an edited count from its file.
 """
 
@@ -21,7 +21,7 @@ class ZeroReplicas(Struct, frozen=True):
 
 
 def zero_replicas_after(options: UpOptions, services: Iterable[ServiceSpec], earlier: Iterable[str]) -> ZeroReplicas:
-    """`earlier` are the services that earlier commands have scaled to 0. The options override them, and the files."""
+    """`earlier` are the services that earlier commands have scaled to 0. `--scale` and `--reset` end such a 0."""
     scale = dict(options.scale)
     by_files = {spec.name for spec in services if replicas_of(spec.mode) == 0 and spec.name not in scale}
     by_this_command = {name for name, replicas in scale.items() if replicas == 0}
@@ -30,7 +30,10 @@ def zero_replicas_after(options: UpOptions, services: Iterable[ServiceSpec], ear
 
 
 def zero_by_earlier_commands(stored: Iterable[Service], selected: Mapping[str, ServiceSpec]) -> set[str]:
-    """Name the stored services that a command has scaled to 0, unless a `selected` spec is about to end that."""
+    """Name the stored services that a command has scaled to 0, unless a `selected` spec is about to end that.
+
+    Both `scale db=0` and `up --scale db=0` leave the file's own count in `file_spec`.
+    """
     names = set()
     for service in stored:
         had_replicas_in_file = service.file_spec is not None and replicas_of(service.file_spec.mode) != 0
