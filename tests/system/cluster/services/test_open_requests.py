@@ -49,6 +49,14 @@ def is_drained(real: RealCluster, port: int) -> bool:
     return not any(one.port == port and one.tasks for one in published)
 
 
+def connect_if_open(port: int) -> socket.socket | None:
+    """After a scale to 0 or a stop, the port refuses connections until the new task listens."""
+    try:
+        return socket.create_connection(("127.0.0.1", port), 30)
+    except ConnectionRefusedError:
+        return None
+
+
 @pytest.mark.parametrize(
     ("stop", "undo"),
     [
@@ -65,7 +73,7 @@ def test_an_open_request_is_answered(served: tuple[RealCluster, int], stop: str,
     real.wait_running("web", 1)
     wait_for(lambda: not is_drained(real, port), "the port")
     with ThreadPoolExecutor(1) as pool:
-        with socket.create_connection(("127.0.0.1", port), 30) as client:
+        with wait_for(lambda: connect_if_open(port), "a connection") as client:
             assert client.recv(100) == b"ready"
             stopping = pool.submit(real.run, *stop.split())
             wait_for(lambda: is_drained(real, port), "the task to leave its port")
