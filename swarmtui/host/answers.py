@@ -41,6 +41,7 @@ class HostForAnswers(Protocol):
     def is_shutting_down(self) -> bool: ...
     def report(self) -> host_calls.HostReport: ...
     async def poll_tasks(self, *, reads_all_ports: bool) -> None: ...
+    def declare_ports(self, call: host_calls.DeclarePorts) -> None: ...
     def shut_down(self) -> None: ...
     async def wait_until_down(self) -> None: ...
 
@@ -95,6 +96,8 @@ class CallHandlers:
                 return self._drain(identity.node_id, call.task_id)
             case host_calls.CheckPorts():
                 return self._host.dependency_check.answer(call)
+            case host_calls.DeclarePorts():
+                return self._declare_ports(call)
             case host_calls.ShutDown():
                 return self._shut_down()
             case _:
@@ -128,6 +131,10 @@ class CallHandlers:
         if self._host.is_shutting_down:  # `down` does not wait for clients
             return Done(refused="the cluster is shutting down")
         await self._host.ports.drain(node_id, task_id)
+        return Done()
+
+    async def _declare_ports(self, call: host_calls.DeclarePorts) -> Done:
+        self._host.declare_ports(call)
         return Done()
 
     async def _shut_down(self) -> Done:

@@ -49,6 +49,7 @@ from swarmtui.host.ports.bridge import BridgePorts
 from swarmtui.host.ports.dependency_check import DependencyCheck
 from swarmtui.host.ports.listening.watch import ListenerWatch
 from swarmtui.host.ports.missing_addresses import with_missing_addresses
+from swarmtui.host.ports.own_ports.record import OwnPortRecord
 from swarmtui.host.ports.published import PublishedPorts
 from swarmtui.host.ports.targets import is_usable
 from swarmtui.host.ports.wrong_server.watch import WrongServerWatch
@@ -75,7 +76,7 @@ from swarmtui.version import __version__
 from swarmtui.wire.admission import RefusedInput
 from swarmtui.wire.certificates import NotCertified
 from swarmtui.wire.connection import Connection
-from swarmtui.wire.host_calls import TASK_POLL_WAIT_S, HostReport
+from swarmtui.wire.host_calls import TASK_POLL_WAIT_S, DeclarePorts, HostReport
 from swarmtui.wire.listener import serve
 from swarmtui.wire.node_calls import SetLinkFaults
 from swarmtui.wire.responder import answer_calls
@@ -132,8 +133,15 @@ class Host:
         self._listeners = ListenerWatch(
             directory, lambda: self._feed.newest_view, self.power.power_state, self.power.started_at
         )
+        self._own_ports = OwnPortRecord(directory, self._try_write)
         self._wrong_servers = WrongServerWatch(
-            directory, manifest.id, lambda: self._feed.newest_view, self._node_pids, self._taken_ports, events
+            directory,
+            manifest.id,
+            lambda: self._feed.newest_view,
+            self._node_pids,
+            self._taken_ports,
+            self._own_ports,
+            events,
         )
         self.ports = PublishedPorts(
             lambda: self._feed.newest_view,
@@ -274,6 +282,11 @@ class Host:
         refresh_ports = partial(self._listeners.refresh, reads_all=reads_all_ports)
         with trio.move_on_after(TASK_POLL_WAIT_S):
             await run_concurrently([refresh_ports, self._frozen.refresh, self._wrong_servers.refresh])
+
+    def declare_ports(self, call: DeclarePorts) -> None:
+        if not self.manifest.is_temporary:  # other clusters refuse its tasks at every port
+            self._own_ports.declare(call)
+            self._wrong_servers.update_ports()
 
     def report(self) -> HostReport:
         frozen_task_ids = self._frozen.frozen_task_ids()

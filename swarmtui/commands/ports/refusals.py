@@ -33,7 +33,7 @@ from swarmtui.commands.ports.taken.by_cluster import (
 from swarmtui.commands.ports.taken.other_checkouts import find_checkout_holders, find_shared_ports
 from swarmtui.commands.ports.taken.port import TakenPort, dependencies_among
 from swarmtui.commands.ports.unserved_calls import find_unserved_call
-from swarmtui.commands.ports.zero_replicas import find_scaled_to_zero
+from swarmtui.commands.ports.zero_replicas import find_without_replicas
 from swarmtui.objects.fixed_ports import fixed_target_port
 from swarmtui.objects.moved_ports.address_text import USUAL_PORTS
 from swarmtui.objects.specs import ServiceSpec
@@ -76,9 +76,9 @@ async def find_port_problem(context: Context, start: Start) -> PortProblem | Non
 async def _find_evidence(context: Context, start: Start) -> list[Evidence]:
     found = [*await finder.find(context, start) for finder in _FINDERS if finder.is_needed(start)]
     if not found:
-        return []  # Asking the cluster takes time, and most commands find no evidence.
-    scaled_to_zero = await find_scaled_to_zero(context, start.options, start.project)
-    return [evidence for evidence in found if evidence.service not in scaled_to_zero]
+        return []  # Reading the unselected services takes time, and most commands find no evidence.
+    without_replicas = find_without_replicas(start.options, start.project)
+    return [evidence for evidence in found if evidence.service not in without_replicas]
 
 
 async def _unmovable_ports(context: Context, start: Start) -> list[Evidence]:

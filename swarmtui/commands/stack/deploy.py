@@ -38,7 +38,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     for warning in warnings:
         context.out.show(Note(warning))
 
-    async def record_project() -> None:
+    async def record_project(decisions: object) -> None:
         record_data_rules(cluster.directory, file, stack)
         withhold_secret_variables(cluster.directory, file.sources, path, stack)
 

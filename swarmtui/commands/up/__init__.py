@@ -5,6 +5,7 @@ file_options           applies --scale and --timing to the file, and checks the 
 checkouts              decides which checkout of a project gets Docker Compose's volumes
 bring_up               gathers, decides, and carries the plan out: detached, in the foreground or behind the console
 create, apply          the steps before the host starts, and the call of `commands.apply` once there is a leader
+own_ports              tells the host the project's ports, at which other checkouts are to refuse its tasks
 verdict, status_wait   the end of `up --wait`, and `status --wait`; both wait through `client.verdict`
 result                 the problems and the last line that `up` prints
 last_lines             the last output of the services that have failed
@@ -37,8 +38,8 @@ The steps of an `up`:
    `commands/waiting/startup.py` waits for this and the previous step.
 8. `commands/apply/plan.py` reads one snapshot of the store, and decides what happens to each service, or refuses. If
    the cluster was already running, `up` writes the markers only now, so that a refusal changes nothing.
-9. `commands/apply/carry_out.py` writes the planned changes to the store. It releases the held services
-   (`objects/run_state.py`), and their tasks start.
+9. `commands/up/own_ports.py` declares the ports to the host. `commands/apply/carry_out.py` then writes the planned
+   changes to the store. It releases the held services (`objects/run_state.py`), and their tasks start.
 10. `commands/waiting/cluster.py` waits until the tasks have started or part of the project has failed, and
     `commands/progress/` shows the progress. With --wait, `commands/up/verdict.py` follows.
 """

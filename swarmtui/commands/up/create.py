@@ -15,7 +15,6 @@ from swarmtui.commands.loading.loaded_project import FormerCluster, LoadedProjec
 from swarmtui.commands.loading.shell import replace_saved_shell
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.moved.option import record_port_table
-from swarmtui.commands.ports.own_ports import record_own_ports
 from swarmtui.commands.resources.data_rules import record_data_rules
 from swarmtui.commands.resources.piped_env import record_piped_env
 from swarmtui.commands.resources.secrets import withhold_secret_variables
@@ -60,7 +59,6 @@ async def prepare_cluster(
                 _create_cluster(context, project)
             case Prepare.RECORD_PROJECT:
                 _record_project(context, options, project, state)
-                await record_own_ports(context, options, project, is_running=was_running)
             case Prepare.CLAIM_NAMES:
                 await claim_names(context, project, was_running=was_running)
     return Deployment(options, project, context.machine.manifest(project.directory), was_running)

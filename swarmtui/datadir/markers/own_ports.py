@@ -1,13 +1,16 @@
 """Lists the ports that the project's file gives to its own services, so that other clusters refuse its tasks there.
 
-`up` writes it before any task starts. The hosts of other clusters read it (`host.network.guard`).
+The host writes it (`host.ports.own_ports`). The hosts of other clusters read `ports` (`host.network.guard`), and
+commands read `scaled_to_zero`, also while the cluster is stopped.
 """
 
+from collections.abc import Mapping
 from pathlib import Path
 
 import attrs
 
 from swarmtui.datadir.markers.marker import Marker, record_marker
+from swarmtui.wire.host_calls import DeclaredPort
 
 FILE_NAME = "own-ports.json"
 
@@ -16,13 +19,15 @@ FILE_NAME = "own-ports.json"
 class OwnPort:
     port: int  # as in the file, even if it has moved
     service: str
-    is_served: bool = False  # it has moved, and an `up` has selected its service
+    is_served: bool = False  # the cluster has the service at a new number, so even `--no-deps` means no other server
 
 
 @attrs.frozen
 class OwnPorts:
-    ports: tuple[OwnPort, ...] = ()
-    scaled_to_zero: tuple[str, ...] = ()  # the services in whose place the user wants another server; they have no port
+    ports: tuple[OwnPort, ...] = ()  # those that are guarded now
+    declared: tuple[DeclaredPort, ...] = ()  # all that the latest `up` has declared, for the next host
+    scaled_to_zero: tuple[str, ...] = ()  # the services that `scale db=0` or `up --scale db=0` has left at 0
+    file_counts: Mapping[str, int] = frozendict()  # the replicas that the file gave each of those; 0.20.0 wrote none
 
     def find(self, port: int) -> OwnPort | None:
         return next((own for own in self.ports if own.port == port), None)

@@ -1,6 +1,6 @@
 """Decides which of the file's ports to watch for a wrong server: the old ports, and those that are taken."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable
 
 from msgspec import Struct
 
@@ -41,18 +41,6 @@ def find_watched_ports(
             fixed_ports = map(fixed_target_port, service.spec.endpoint_spec.ports)
             watched_ports[port] = WatchedPort(name, can_move=port not in fixed_ports)
     return watched_ports
-
-
-def find_guarded_ports(
-    services: Iterable[Service], own_ports: Mapping[int, str], table: PortTable
-) -> dict[int, WatchedPort]:
-    """Return those of the file's ports at which other clusters are to refuse the tasks. Each comes with its service.
-
-    A stop of the whole project does not ask for another server.
-    """
-    replaced = {service.name for service in services if service.stopped_by_name or replicas_of(service.mode) == 0}
-    new_ports = {change.old: change.new for change in table.tcp_changes}
-    return {port: WatchedPort(name, new_ports.get(port, 0)) for port, name in own_ports.items() if name not in replaced}
 
 
 def is_given_up(service: Service) -> bool:

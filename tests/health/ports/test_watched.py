@@ -3,7 +3,7 @@
 import attrs
 import pytest
 
-from swarmtui.health.ports.watched import WatchedPort, find_guarded_ports, find_watched_ports, ports_of_failed_tasks
+from swarmtui.health.ports.watched import WatchedPort, find_watched_ports, ports_of_failed_tasks
 from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, MovedPort, PortTable
 from swarmtui.objects.records import Service, Task, TaskStatus
@@ -74,18 +74,3 @@ def test_a_port_that_the_engine_publishes_is_suspected_only_while_no_container_h
     rejected = task(TaskState.REJECTED, CONTAINER, by_engine, forwarded)
     assert ports_of_failed_tasks([rejected]) == {5432: "db"}
     assert ports_of_failed_tasks([rejected, task(TaskState.STARTING, CONTAINER, by_engine)]) == {}
-
-
-@pytest.mark.parametrize(
-    ("services", "is_guarded"),
-    [
-        ([DB], True),
-        ([], True),
-        ([attrs.evolve(DB, run_state=RunState.STOPPED)], True),
-        ([db_with(mode=ReplicatedMode(0))], False),
-    ],
-    ids=["running", "not created", "stopped with the project", "scaled to 0"],
-)
-def test_other_clusters_refuse_the_tasks_unless_another_server_is_meant(services, is_guarded):
-    expected = {5432: WatchedPort("db", 14231)} if is_guarded else {}
-    assert find_guarded_ports(services, {5432: "db"}, MOVED) == expected

@@ -12,7 +12,8 @@ pytestmark = pytest.mark.slow
 AFTER_MIGRATION = {"migrate": {"condition": "service_completed_successfully"}}
 
 
-def guarded_ports(world: World) -> list[int]:
+async def guarded_ports(world: World) -> list[int]:
+    await trio.sleep(1)  # in virtual time, for the host to follow the store
     return sorted(own.port for own in read_own_ports(world.cluster_directory).ports)
 
 
@@ -204,10 +205,10 @@ async def test_a_changed_compose_file_brings_back_no_override_file(world: World)
 async def test_the_port_of_an_inactive_profile_may_lead_to_another_clusters_server(world: World) -> None:
     compose(world, db={"ports": ["5432:auto"], "profiles": ["local"]}, cache={"ports": ["6379:auto"]}, worker={})
     await world.must("up -d worker")
-    assert guarded_ports(world) == [6379]
+    assert await guarded_ports(world) == [6379]
     await world.must("--profile local up -d")
     await world.must("up -d")
-    assert guarded_ports(world) == [5432, 6379]
+    assert await guarded_ports(world) == [5432, 6379]
 
 
 @pytest.mark.parametrize("is_stopped", [False, True])
@@ -226,7 +227,7 @@ async def test_a_port_is_guarded_again_once_its_service_has_replicas(
         await world.must("down")
     await world.must("up -d")
     assert ("db" in running(world)) == (change != "none")
-    assert guarded_ports(world) == ([] if change == "none" else [5432])
+    assert await guarded_ports(world) == ([] if change == "none" else [5432])
 
 
 @simulated
@@ -236,4 +237,54 @@ async def test_an_edited_count_ends_no_scale_to_zero_until_it_is_applied(world: 
     compose(world, db={"ports": ["5432:auto"], "deploy": {"replicas": 2}}, web={})
     await world.must("up -d web")
     assert running(world) == ["web"]
-    assert guarded_ports(world) == []
+    assert await guarded_ports(world) == []
+
+
+@pytest.mark.parametrize(
+    ("settings", "lines"),
+    [
+        ({}, ["up -d --scale db=0", "scale db=1"]),
+        ({}, ["up -d", "scale db=0", "up -d", "scale db=1"]),
+        ({"deploy": {"replicas": 0}}, ["up -d", "scale db=1"]),
+        ({"deploy": {"replicas": 0}}, ["up -d", "scale db=1", "down", "up -d"]),
+        ({"profiles": ["local"]}, ["--profile local up -d --scale db=0", "up -d", "scale db=1"]),
+        ({"profiles": ["local"]}, ["--profile local up -d", "down", "up -d", "start db"]),
+    ],
+)
+@simulated
+async def test_the_guard_follows_a_service_that_gets_tasks_by_hand(world: World, settings, lines) -> None:
+    compose(world, db={"ports": ["5432:auto"], **settings}, web={})
+    for line in lines:
+        await world.must(line)
+    assert await guarded_ports(world) == [5432]
+    await world.must("scale db=0")
+    assert await guarded_ports(world) == []
+
+
+@pytest.mark.parametrize("is_stopped", [False, True])
+@pytest.mark.parametrize("options", ["--scale db=0", ""])
+@simulated
+async def test_a_guard_ends_before_a_task_may_use_another_server(world: World, options, is_stopped) -> None:
+    guarded_at_start = []
+
+    async def migrate(task) -> int:
+        guarded_at_start.append(read_own_ports(world.cluster_directory).find(5432) is not None)
+        await trio.sleep_forever()
+
+    world.programs["migrate.sh"] = migrate
+    compose(world, db={"ports": ["5432:auto"]}, web={"command": "sh migrate.sh"})
+    await world.must("up -d")
+    if is_stopped:
+        await world.must("down")
+    db = {"ports": ["5432:auto"], "deploy": {"replicas": 1 if options else 0}}
+    compose(world, db=db, web={"command": "sh migrate.sh again"})
+    await world.must(f"up -d {options}")
+    assert guarded_at_start == [True, False]
+
+
+@simulated
+async def test_a_stopped_cluster_knows_what_was_last_scaled_to_zero(world: World) -> None:
+    compose(world, db={"ports": ["5432:auto"]}, cache={"ports": ["6379:auto"]}, web={})
+    for line in ("up -d --scale db=0", "scale db=1 cache=0", "down"):
+        await world.must(line)
+    assert read_own_ports(world.cluster_directory).scaled_to_zero == ("cache",)

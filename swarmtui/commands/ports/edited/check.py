@@ -23,7 +23,6 @@ from swarmtui.commands.ports.edited.rules import (
 )
 from swarmtui.commands.ports.taken.by_program import find_taken_by_program
 from swarmtui.commands.ports.taken.port import TakenPort
-from swarmtui.commands.ports.zero_replica_rules import is_count_edited
 from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.objects.fixed_ports import is_forwarded
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, settings_with_local_ports
@@ -58,7 +57,8 @@ async def check_edited_ports(
 
 def _stays_replaced(stored: Service, wanted: ServiceSpec, options: UpOptions) -> bool:
     """Whether the user has asked for another server in its place, and this command does not start it."""
-    if is_count_edited(stored, wanted) or wanted.name in options.reset or wanted.name in dict(options.scale):
+    is_count_edited = stored.file_spec is not None and replicas_of(stored.file_spec.mode) != replicas_of(wanted.mode)
+    if is_count_edited or wanted.name in options.reset or wanted.name in dict(options.scale):
         return replicas_of(wanted.mode) == 0
     return replicas_of(stored.mode) == 0
 

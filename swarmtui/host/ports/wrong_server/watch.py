@@ -13,11 +13,9 @@ from msgspec import Struct
 
 from swarmtui.datadir.markers.given.file import read_given
 from swarmtui.datadir.markers.moved_ports import UnreadablePortTable, read_port_table
-from swarmtui.datadir.markers.own_ports import read_own_ports
 from swarmtui.datadir.port_watchers import PortWatcher
 from swarmtui.health.ports.watched import (
     WatchedPort,
-    find_guarded_ports,
     find_watched_ports,
     is_given_up,
     ports_of_failed_tasks,
@@ -28,6 +26,7 @@ from swarmtui.host.feed import ManagerView
 from swarmtui.host.network.task_index import NoTask, TaskIndex, get_place
 from swarmtui.host.poller import RECENT_S, Poller
 from swarmtui.host.ports.listening.watch import POLL_INTERVAL_S, PORTABLE_POLL_INTERVAL_S, TASK_BATCH_S
+from swarmtui.host.ports.own_ports.record import OwnPortRecord
 from swarmtui.inspection.connection_scan import ConnectionScan
 from swarmtui.inspection.holder_cache import HolderCache
 from swarmtui.objects.addresses import LOOPBACK
@@ -74,6 +73,7 @@ class WrongServerWatch:
         view: Callable[[], ManagerView],
         node_pids: Callable[[], Collection[int]],
         taken_ports: Callable[[], Collection[tuple[int, str]]],
+        own_ports: OwnPortRecord,
         events: EventRing,
     ) -> None:
         self._directory = directory
@@ -81,6 +81,7 @@ class WrongServerWatch:
         self._view = view
         self._node_pids = node_pids
         self._taken_ports = taken_ports
+        self._own_ports = own_ports
         self._events = events
         self._changed = Notifier()
         self._poller = Poller()
@@ -102,7 +103,7 @@ class WrongServerWatch:
                 nursery.start_soon(self._follow_told_callers)
                 while True:
                     changed = self._changed.upcoming
-                    self._update_watched_ports()
+                    self.update_ports()
                     await changed.wait()
                     await trio.sleep(TASK_BATCH_S)
 
@@ -112,14 +113,16 @@ class WrongServerWatch:
 
     # ------------------------------------------------------------------------------------------------------- the ports
 
-    def _update_watched_ports(self) -> None:
+    def update_ports(self) -> None:
+        """Bring the watched and the guarded ports up to date at once."""
         table = self._read_table()
         taken = [*self._taken_ports(), *self._taken_ports_of_failed_tasks()]
         had_watched_ports = bool(self._watched_ports)
         view = self._view()
         self._watched_ports = find_watched_ports(view.services.values(), view.tasks.values(), table, taken)
-        own_ports = {own.port: own.service for own in read_own_ports(self._directory).ports}
-        self._guarded_ports = find_guarded_ports(view.services.values(), own_ports, table)
+        guarded = self._own_ports.update(view, table)
+        new_ports = {change.old: change.new for change in table.tcp_changes}
+        self._guarded_ports = {own.port: WatchedPort(own.service, new_ports.get(own.port, 0)) for own in guarded}
         self._watcher.watch(self._guarded_ports)
         if self._watched_ports:
             self._excused_services = read_given(self._directory).without_dependencies
@@ -222,7 +225,7 @@ class WrongServerWatch:
     async def refresh(self) -> None:
         """Bring the report up to date."""
         if self._watched_ports or self._sightings or self._taken_ports():  # no event tells of a new listener at ::1
-            self._update_watched_ports()
+            self.update_ports()
             await self._poller.request().wait()
 
     def report(self) -> tuple[WrongConnection, ...]:

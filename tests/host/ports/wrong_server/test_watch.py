@@ -17,10 +17,10 @@ import trio.testing
 from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.datadir.markers.given.file import set_given
 from swarmtui.datadir.markers.moved_ports import write_port_table
-from swarmtui.datadir.markers.own_ports import OwnPort, OwnPorts, own_ports_marker
 from swarmtui.datadir.port_watchers import find_watchers, watchers_root
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
+from swarmtui.host.ports.own_ports.record import OwnPortRecord
 from swarmtui.host.ports.wrong_server import watch
 from swarmtui.host.ports.wrong_server.watch import WrongServerWatch
 from swarmtui.inspection import connection_scan as scan
@@ -31,6 +31,7 @@ from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms import IS_LINUX, sock_diag
+from swarmtui.wire.host_calls import DeclaredPort, DeclarePorts
 from tests.host.published import named, published_service
 from tests.support.ports import free_port
 from tests.support.waiting import until
@@ -54,7 +55,10 @@ class Checkout:
         self.taken: list[tuple[int, str]] = []
         self.event_texts: list[str] = []
         events = EventRing(on_event=lambda event: self.event_texts.append(event.text))
-        self.watch = WrongServerWatch(directory, CLUSTER_ID, lambda: self.view, set, lambda: self.taken, events)
+        self.own_ports = OwnPortRecord(directory, lambda write: write())
+        self.watch = WrongServerWatch(
+            directory, CLUSTER_ID, lambda: self.view, set, lambda: self.taken, self.own_ports, events
+        )
         self._stack = stack
         self.add_task("first")
 
@@ -207,7 +211,7 @@ async def test_a_cluster_that_forwards_the_port_tells_of_its_refusal(checkout, m
         await first.task(1, named(b"first"))
         await first.listening()
         checkout.port = first.port
-        own_ports_marker(checkout.directory).write(OwnPorts((OwnPort(first.port, "db"),)))
+        checkout.own_ports.declare(DeclarePorts((DeclaredPort(first.port, "db"),)))
         await with_lost_port(checkout)
         await checkout.start(MIGRATION)
         assert await checkout.named_tasks() == []

@@ -11,6 +11,8 @@ from pathlib import Path
 
 import pytest
 
+from swarmtui.datadir.markers.own_ports import read_own_ports
+from swarmtui.platforms import IS_LINUX
 from tests.support.ports import free_port
 from tests.support.shell import PYTHON
 from tests.support.waiting import wait_for
@@ -260,6 +262,22 @@ def test_the_other_checkouts_database_can_be_asked_for(checkout: Worktree, port:
         if words[0] == "up":
             second.run("down")
     assert "--free-ports" in second.run("up", "-d", "--reset", "db", expect=1).stderr
+
+
+@pytest.mark.skipif(not IS_LINUX, reason="only Linux refuses another checkout's tasks")
+def test_the_other_checkouts_database_is_refused_again_after_scale(checkout: Worktree, port: int) -> None:
+    main = checkout("shop")
+    write_compose_file(main, f"{port}:auto")
+    (main.directory / "call.py").write_text(CALLER.format(port=port))
+    second = checkout("second")
+    main.run("up", "-d", "db")
+    second.run("up", "-d", "--scale", "db=0", "db", "docs")
+    second.run("exec", "docs", "python", "-S", "call.py")
+    wait_for(lambda: rows(main) == ["second"], "the row that was asked for")
+    second.run("scale", "--detach", "db=1")
+    wait_for(lambda: read_own_ports(second.data).find(port), "the guard")
+    second.run("exec", "docs", "python", "-S", "call.py")
+    assert rows(main) == ["second"]
 
 
 def test_a_process_without_an_address_is_refused_beside_a_server_that_would_serve_it(

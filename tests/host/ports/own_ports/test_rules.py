@@ -1,0 +1,48 @@
+"""Which ports other clusters refuse to the project's tasks."""
+
+import attrs
+import pytest
+
+from swarmtui.datadir.markers.own_ports import OwnPort
+from swarmtui.host.ports.own_ports.rules import choose_guarded_ports, find_scaled_to_zero
+from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, MovedPort, PortTable
+from swarmtui.objects.records import Service
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import GlobalMode, ReplicatedMode, ServiceSpec
+from swarmtui.wire.host_calls import DeclaredPort
+
+ONE = ServiceSpec("db")
+NONE = ServiceSpec("db", mode=ReplicatedMode(0))
+GLOBAL = ServiceSpec("db", mode=GlobalMode())
+DB = Service(id="db", spec=ONE)
+STOPPED = attrs.evolve(DB, run_state=RunState.STOPPED)
+LEFT_OUT = attrs.evolve(DB, run_state=RunState.LEFT_OUT)
+MOVED = PortTable(changes=(MovedPort("db", 5432, 20000),))
+GUARDED = [OwnPort(5432, "db")]
+SERVED = [OwnPort(5432, "db", is_served=True)]
+
+
+@pytest.mark.parametrize(
+    ("services", "if_required", "if_optional", "if_moved"),
+    [
+        pytest.param([DB], GUARDED, GUARDED, SERVED, id="running"),
+        pytest.param([STOPPED], GUARDED, GUARDED, SERVED, id="stopped with the project"),
+        pytest.param([], GUARDED, [], GUARDED, id="not created"),
+        pytest.param([LEFT_OUT], GUARDED, [], GUARDED, id="left out"),
+        pytest.param([attrs.evolve(STOPPED, stopped_by_name=True)], [], [], [], id="stopped by name"),
+        pytest.param([attrs.evolve(DB, spec=NONE)], [], [], [], id="at 0"),
+        pytest.param([attrs.evolve(LEFT_OUT, spec=NONE)], [], [], [], id="at 0 and left out"),
+    ],
+)
+def test_a_port_is_guarded_unless_the_user_wants_another_server(services, if_required, if_optional, if_moved):
+    assert choose_guarded_ports([DeclaredPort(5432, "db")], services, NO_MOVED_PORTS) == if_required
+    assert choose_guarded_ports([DeclaredPort(5432, "db", is_optional=True)], services, NO_MOVED_PORTS) == if_optional
+    assert choose_guarded_ports([DeclaredPort(5432, "db")], services, MOVED) == if_moved
+
+
+@pytest.mark.parametrize(
+    ("spec", "file_spec", "expected"),
+    [(NONE, ONE, {"db": 1}), (ONE, ONE, {}), (NONE, NONE, {}), (ONE, NONE, {}), (NONE, None, {}), (GLOBAL, GLOBAL, {})],
+)
+def test_only_a_zero_that_differs_from_the_file_is_a_commands(spec, file_spec, expected):
+    assert find_scaled_to_zero([Service(id="db", spec=spec, file_spec=file_spec)]) == expected
