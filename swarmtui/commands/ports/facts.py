@@ -11,6 +11,7 @@ from swarmtui.commands.ports.problems import PortProblem
 from swarmtui.commands.ports.refusals import find_port_problem
 from swarmtui.commands.ports.start import Start
 from swarmtui.commands.ports.taken.other_checkouts import describe_shared_ports, find_shared_ports
+from swarmtui.commands.ports.zero_replicas import find_without_replicas
 lazy from swarmtui.commands.ports.moved.warnings import describe_old_ports
 
 
@@ -33,5 +34,5 @@ async def read_port_facts(
     if moves_ports:
         for port, name in fixed_ports(services).items():
             warnings.append(str(describe_unmovable_port(project.services[name], port, project)))
-        warnings += await describe_old_ports(context, project, services)
+        warnings += await describe_old_ports(context, project, services, find_without_replicas(start))
     return PortFacts(warnings=tuple(warnings))

@@ -77,7 +77,7 @@ async def _find_evidence(context: Context, start: Start) -> list[Evidence]:
     found = [*await finder.find(context, start) for finder in _FINDERS if finder.is_needed(start)]
     if not found:
         return []  # Reading the unselected services takes time, and most commands find no evidence.
-    without_replicas = find_without_replicas(start.options, start.project)
+    without_replicas = find_without_replicas(start)
     return [evidence for evidence in found if evidence.service not in without_replicas]
 
 

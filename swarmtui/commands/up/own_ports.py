@@ -9,19 +9,22 @@ from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
 from swarmtui.commands.ports.moved.choose import declared_ports
 from swarmtui.objects.moved_ports.table import PortTable
+from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec, replicas_of
 from swarmtui.wire.host_calls import DeclaredPort, DeclarePorts
 
 
-async def declare_own_ports(context: Context, project: LoadedProject, decisions: Iterable[ServiceDecision]) -> None:
-    """Call this before the `decisions` are written, so that the guard is right when the first task starts."""
+async def declare_own_ports(
+    context: Context, project: LoadedProject, stored: Iterable[Service], decisions: Iterable[ServiceDecision]
+) -> None:
+    """Call this before the `decisions` are written, so that the host knows the ports when the tasks start."""
     if not isinstance(project.source, SelectedFiles):  # no other checkout has the same ports
         return
     if project.ports is not None:
         ports = ports_before_move(project.ports.table)
     else:
         ports = ports_in_files(all_services(project), project.source.file.disabled_services)
-    call = DeclarePorts(tuple(ports), tuple(planned_without_replicas(decisions)))
+    call = DeclarePorts(tuple(ports), tuple(planned_without_replicas(stored, decisions)))
     await context.cluster.host.ask(call, COMMAND_TIMEOUT_S)
 
 
@@ -42,6 +45,8 @@ def ports_before_move(table: PortTable) -> list[DeclaredPort]:
     return [DeclaredPort(change.old, change.service) for change in table.tcp_changes]
 
 
-def planned_without_replicas(decisions: Iterable[ServiceDecision]) -> list[str]:
-    accepted = (decision for decision in decisions if decision.action is not Action.REJECT)
-    return [decision.name for decision in accepted if replicas_of(decision.spec.mode) == 0]
+def planned_without_replicas(stored: Iterable[Service], decisions: Iterable[ServiceDecision]) -> list[str]:
+    """Name the services that have 0 replicas once the decisions are written."""
+    specs = {service.name: service.spec for service in stored}
+    specs |= {decision.name: decision.spec for decision in decisions if decision.action is not Action.REJECT}
+    return [name for name, spec in specs.items() if replicas_of(spec.mode) == 0]

@@ -9,7 +9,6 @@ from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.fixed_ports import fixed_target_port, is_bound_directly
 from swarmtui.objects.moved_ports.table import PortTable
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import TaskState
 
@@ -44,8 +43,11 @@ def find_watched_ports(
 
 
 def is_given_up(service: Service) -> bool:
-    """Whether the user has stopped the service or scaled it to 0, perhaps to use another server in its place."""
-    return service.run_state is RunState.STOPPED or replicas_of(service.mode) == 0
+    """Whether the user may want another server in the service's place, after `stop db` or with 0 replicas.
+
+    A stop of the whole project does not ask for that. A `stop db` ends once db starts, also as a dependency.
+    """
+    return (service.stopped and service.stopped_by_name) or replicas_of(service.mode) == 0
 
 
 def _runs_on_host_network(service: Service, tasks: Iterable[Task]) -> bool:

@@ -6,6 +6,7 @@ import pytest
 from swarmtui.commands.apply.steps import Action, ServiceDecision
 from swarmtui.commands.up.own_ports import planned_without_replicas, ports_before_move, ports_in_files
 from swarmtui.objects.moved_ports.table import MovedPort, PortTable
+from swarmtui.objects.records import Service
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ReplicatedMode, ServiceSpec
 from swarmtui.wire.host_calls import DeclaredPort
 
@@ -40,4 +41,12 @@ def test_a_moved_port_is_declared_with_its_old_number():
     ],
 )
 def test_only_a_zero_that_the_store_will_have_is_announced(action, file, spec, expected):
-    assert planned_without_replicas([ServiceDecision(action=action, reason="", file=file, spec=spec)]) == expected
+    decision = ServiceDecision(action=action, reason="", file=file, spec=spec)
+    assert planned_without_replicas([], [decision]) == expected
+
+
+def test_a_stored_zero_is_announced_unless_the_command_ends_it():
+    stored = [Service(id="db", spec=AT_ZERO)]
+    reset = ServiceDecision(action=Action.UPDATE, reason="", file=DB, spec=DB)
+    assert planned_without_replicas(stored, []) == ["db"]
+    assert planned_without_replicas(stored, [reset]) == []

@@ -33,10 +33,11 @@ def task(state: TaskState, spec: TaskSpec = PROCFILE_LINE, *ports: PortConfig, s
         ([DB], WatchedPort("db", 14231, is_served=True), WatchedPort("db")),
         ([], WatchedPort("db", 14231), None),
         ([attrs.evolve(DB, run_state=RunState.LEFT_OUT)], WatchedPort("db", 14231), None),
-        ([attrs.evolve(DB, run_state=RunState.STOPPED)], None, None),
+        ([attrs.evolve(DB, run_state=RunState.STOPPED)], WatchedPort("db", 14231), None),
+        ([attrs.evolve(DB, run_state=RunState.STOPPED, stopped_by_name=True)], None, None),
         ([db_with(mode=ReplicatedMode(0))], None, None),
     ],
-    ids=["running", "not created", "left out", "stopped", "scaled to 0"],
+    ids=["running", "not created", "left out", "stopped with the project", "stopped by name", "scaled to 0"],
 )
 def test_a_port_is_lost_unless_the_user_does_without_its_service(services, if_moved, if_taken):
     assert find_watched_ports(services, [], MOVED, []) == ({5432: if_moved} if if_moved else {})

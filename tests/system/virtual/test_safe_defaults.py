@@ -283,6 +283,16 @@ async def test_a_guard_ends_before_a_task_may_use_another_server(world: World, o
 
 
 @simulated
+async def test_a_stop_of_the_database_lifts_the_guard_until_a_dependent_starts_it(world: World) -> None:
+    compose(world, db={"ports": ["5432:auto"]}, web={"depends_on": ["db"]})
+    await world.must("up -d")
+    await world.must("stop db web")
+    assert await guarded_ports(world) == []
+    await world.must("start web")
+    assert await guarded_ports(world) == [5432]
+
+
+@simulated
 async def test_a_stopped_cluster_knows_what_was_last_scaled_to_zero(world: World) -> None:
     compose(world, db={"ports": ["5432:auto"]}, cache={"ports": ["6379:auto"]}, web={})
     for line in ("up -d --scale db=0", "scale db=1 cache=0", "down"):

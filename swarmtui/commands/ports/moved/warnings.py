@@ -23,8 +23,13 @@ from swarmtui.util.prose import join_names
 _ADDRESS_WORD = re.compile(r"PORT|HOST|SERVER|ADDR|URL|URI|DSN|localhost|127\.0\.0\.1")
 
 
-async def describe_old_ports(context: Context, project: LoadedProject, services: Collection[ServiceSpec]) -> list[str]:
-    """Return the warnings for these services of the project, which have the new numbers."""
+async def describe_old_ports(
+    context: Context, project: LoadedProject, services: Collection[ServiceSpec], without_replicas: Collection[str] = ()
+) -> list[str]:
+    """Return the warnings for these services of the project, which have the new numbers.
+
+    The user may want the server at the old port of a service `without_replicas`, so its holder gets no warning.
+    """
     file = project.file
     ports = project.ports
     assert file is not None
@@ -38,7 +43,7 @@ async def describe_old_ports(context: Context, project: LoadedProject, services:
             spec, ports.table, inherited, ports.services.values(), file.builds.get(spec.name)
         )
     )
-    return [*describe_old_addresses(found), *await _describe_holders(context, project, services)]
+    return [*describe_old_addresses(found), *await _describe_holders(context, project, services, without_replicas)]
 
 
 async def describe_old_ports_of_run(
@@ -61,7 +66,9 @@ def _without_unrelated(inherited: Mapping[str, str], dot_env: Mapping[str, str])
     }
 
 
-async def _describe_holders(context: Context, project: LoadedProject, services: Collection[ServiceSpec]) -> list[str]:
+async def _describe_holders(
+    context: Context, project: LoadedProject, services: Collection[ServiceSpec], without_replicas: Collection[str]
+) -> list[str]:
     """Return a warning for each program that holds old ports, but only from the command that chooses their numbers."""
     assert project.ports is not None
     changes_by_holder: dict[PortHolder, list[MovedPort]] = {}
@@ -69,6 +76,8 @@ async def _describe_holders(context: Context, project: LoadedProject, services: 
     private_numbers = {port.published_port for port in ports if is_private(port)}  # no program's code has these
     new_numbers = set(project.ports.new_numbers) - private_numbers
     for change in project.ports.table.tcp_changes:
+        if change.service in without_replicas:
+            continue
         if change.new in new_numbers and await context.machine.is_port_open(change.old):
             changes_by_holder.setdefault(context.machine.find_port_holder(change.old), []).append(change)
     warnings = []

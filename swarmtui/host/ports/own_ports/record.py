@@ -6,7 +6,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.datadir.markers.own_ports import OwnPort, OwnPorts, own_ports_marker, read_own_ports
+from swarmtui.datadir.markers.own_ports import OwnPort, own_ports_marker, read_own_ports
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.ports.own_ports.rules import choose_guarded_ports, find_scaled_to_zero
 from swarmtui.objects.moved_ports.table import PortTable
@@ -15,37 +15,38 @@ from swarmtui.wire.host_calls import DeclaredPort, DeclarePorts
 
 
 class OwnPortRecord:
-    """`try_write` runs a write to the cluster's `directory`, and reports a failure."""
+    """Holds what the latest `up` has declared, and writes the file. A new host begins with the last one's file.
+
+    `try_write` runs a write to the cluster's `directory`, and reports a failure.
+    """
 
     def __init__(self, directory: Path, try_write: Callable[[Callable[[], None]], None]) -> None:
-        self._marker = own_ports_marker(directory)
+        self._directory = directory
         self._try_write = try_write
-        self._record = read_own_ports(directory)
-        ports_of_older_record = tuple(DeclaredPort(own.port, own.service) for own in self._record.ports)
-        self._declared = self._record.declared or ports_of_older_record  # 0.20.0 wrote no `declared`
-        self._planned_zeros: set[str] = set()  # the services whose 0 `up` has announced, until the store has it
+        last = read_own_ports(directory)
+        # A file of 0.20.0 has no `declared`, only the guarded ports.
+        self._declared = last.declared or tuple(DeclaredPort(own.port, own.service) for own in last.ports)
+        # The host's view of the store lags, and is empty at first. A task could start in that time, and be refused at
+        # the server that the user has asked for. So these services count as having 0 replicas until the view shows it.
+        self._expected_at_zero = set(last.scaled_to_zero)
 
     def declare(self, call: DeclarePorts) -> None:
         """Take the ports for the next `update`."""
         self._declared = call.ports
-        self._planned_zeros = set(call.without_replicas)
+        self._expected_at_zero = set(call.without_replicas)
 
     def update(self, view: ManagerView, table: PortTable) -> tuple[OwnPort, ...]:
-        """Write the record if it has changed, and return the guarded ports."""
+        """Write the file if it is outdated, and return the guarded ports."""
         services = view.services.values()
-        record = self._record
-        if view.cluster is not None:  # Until a manager has answered, the last host's record is all that is known.
-            file_counts = find_scaled_to_zero(services)
-            record = attrs.evolve(record, scaled_to_zero=tuple(sorted(file_counts)), file_counts=file_counts)
-
-        self._planned_zeros -= {service.name for service in services if replicas_of(service.mode) == 0}
-        at_zero = self._planned_zeros.union(record.scaled_to_zero)
-        candidates = (port for port in self._declared if port.service not in at_zero)
+        self._expected_at_zero -= {service.name for service in services if replicas_of(service.mode) == 0}
+        candidates = (port for port in self._declared if port.service not in self._expected_at_zero)
         guarded = tuple(choose_guarded_ports(candidates, services, table))
-        self._save(attrs.evolve(record, ports=guarded, declared=self._declared))
-        return guarded
 
-    def _save(self, record: OwnPorts) -> None:
-        if record != self._record:
-            self._record = record
-            self._try_write(partial(self._marker.write, record, durable=False))
+        old = read_own_ports(self._directory)
+        new = attrs.evolve(old, ports=guarded, declared=self._declared)
+        if view.cluster is not None:  # otherwise no manager has answered yet, and the file knows more than the view
+            file_counts = find_scaled_to_zero(services)
+            new = attrs.evolve(new, scaled_to_zero=tuple(sorted(file_counts)), file_counts=file_counts)
+        if new != old:
+            self._try_write(partial(own_ports_marker(self._directory).write, new, durable=False))
+        return guarded

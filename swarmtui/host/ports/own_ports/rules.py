@@ -1,8 +1,9 @@
 """Decides which of the declared ports are guarded. It does no I/O."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 
 from swarmtui.datadir.markers.own_ports import OwnPort
+from swarmtui.health.ports.watched import is_given_up
 from swarmtui.objects.moved_ports.table import PortTable
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import replicas_of
@@ -10,27 +11,36 @@ from swarmtui.wire.host_calls import DeclaredPort
 
 
 def choose_guarded_ports(
-    declared: Iterable[DeclaredPort], services: Collection[Service], table: PortTable
+    declared: Iterable[DeclaredPort], stored: Iterable[Service], table: PortTable
 ) -> list[OwnPort]:
     """Return the ports at which the user expects the project's own server."""
-    # `stop db` makes room for another server. A `stop` of the whole project names no service, and does not.
-    given_up = {service.name for service in services if service.stopped_by_name or replicas_of(service.mode) == 0}
-    # The other services were never created, or the `up` that started the cluster has left them out.
-    deployed = {service.name for service in services if not service.left_out}
+    services = {service.name: service for service in stored}
     moved_numbers = {change.old for change in table.tcp_changes}
     guarded = []
     for port in declared:
-        is_deployed = port.service in deployed
-        if port.service in given_up or (port.is_optional and not is_deployed):
-            continue
-        guarded.append(OwnPort(port.number, port.service, is_served=is_deployed and port.number in moved_numbers))
+        service = services.get(port.service)
+        if _is_guarded(port, service):
+            # `up --no-deps web` asks for another db, unless this cluster has its own at a new number.
+            is_served = _is_deployed(service) and port.number in moved_numbers
+            guarded.append(OwnPort(port.number, port.service, is_served))
     return guarded
 
 
-def find_scaled_to_zero(services: Iterable[Service]) -> dict[str, int]:
+def _is_guarded(port: DeclaredPort, service: Service | None) -> bool:
+    if service is not None and is_given_up(service):  # by `stop db`, or 0 replicas
+        return False
+    return _is_deployed(service) or not port.is_optional
+
+
+def _is_deployed(service: Service | None) -> bool:
+    """Whether it is in the store, and was not left out by the `up` that started the cluster."""
+    return service is not None and not service.left_out
+
+
+def find_scaled_to_zero(stored: Iterable[Service]) -> dict[str, int]:
     """Return the services that have no replicas although their file gives them some, each with the file's count."""
     file_counts = {}
-    for service in services:
+    for service in stored:
         count_in_file = replicas_of(service.file_spec.mode) if service.file_spec is not None else None
         if replicas_of(service.mode) == 0 and count_in_file:
             file_counts[service.name] = count_in_file

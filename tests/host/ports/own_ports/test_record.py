@@ -46,7 +46,7 @@ def test_the_next_host_keeps_the_ports_and_the_zeros_until_a_manager_answers(tmp
     second = start_host(tmp_path)
     assert guarded(second, ManagerView()) == []
     assert read_own_ports(tmp_path).file_counts == {"db": 1}
-    assert guarded(second, with_db(1)) == [5432]
+    assert [guarded(second, with_db(replicas)) for replicas in (0, 1)] == [[], [5432]]
     assert read_own_ports(tmp_path).scaled_to_zero == ()
 
 
@@ -54,6 +54,16 @@ def test_a_record_of_0_20_keeps_its_ports_and_zeros(tmp_path):
     (tmp_path / FILE_NAME).write_text('{"ports":[{"port":6379,"service":"cache"}],"scaled_to_zero":["db"]}')
     assert guarded(start_host(tmp_path), ManagerView()) == [6379]
     assert read_own_ports(tmp_path).scaled_to_zero == ("db",)
+
+
+def test_a_write_that_has_failed_is_repeated(tmp_path):
+    disk_is_full = [True, False]
+    record = OwnPortRecord(tmp_path, lambda write: None if disk_is_full.pop(0) else write())
+    record.declare(DeclarePorts(PORTS))
+    guarded(record, with_db(1))
+    assert read_own_ports(tmp_path).ports == ()
+    guarded(record, with_db(1))
+    assert read_own_ports(tmp_path).find(5432)
 
 
 def test_a_project_without_ports_gets_no_file(tmp_path):

@@ -30,6 +30,7 @@ SERVED = [OwnPort(5432, "db", is_served=True)]
         pytest.param([], GUARDED, [], GUARDED, id="not created"),
         pytest.param([LEFT_OUT], GUARDED, [], GUARDED, id="left out"),
         pytest.param([attrs.evolve(STOPPED, stopped_by_name=True)], [], [], [], id="stopped by name"),
+        pytest.param([attrs.evolve(DB, stopped_by_name=True)], GUARDED, GUARDED, SERVED, id="started as a dependency"),
         pytest.param([attrs.evolve(DB, spec=NONE)], [], [], [], id="at 0"),
         pytest.param([attrs.evolve(LEFT_OUT, spec=NONE)], [], [], [], id="at 0 and left out"),
     ],

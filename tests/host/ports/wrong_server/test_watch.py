@@ -191,6 +191,8 @@ async def test_another_server_may_be_used_after_stop_or_with_no_deps(checkout):
     set_given(checkout.directory, without_dependencies=())
     assert await checkout.named_tasks() == ["web.1"]
     checkout.view.services["db"] = attrs.evolve(checkout.view.services["db"], run_state=RunState.STOPPED)
+    assert await checkout.named_tasks() == ["web.1"]
+    checkout.view.services["db"] = attrs.evolve(checkout.view.services["db"], stopped_by_name=True)
     assert await checkout.named_tasks() == []
 
 

@@ -280,6 +280,40 @@ def test_the_other_checkouts_database_is_refused_again_after_scale(checkout: Wor
     assert rows(main) == ["second"]
 
 
+@pytest.mark.skipif(not IS_LINUX, reason="only Linux refuses another checkout's tasks")
+def test_only_a_stop_that_names_the_database_lets_run_use_another_checkouts(checkout: Worktree, port: int) -> None:
+    main = checkout("shop")
+    write_compose_file(main, f"{port}:auto")
+    (main.directory / "call.py").write_text(CALLER.format(port=port))
+    second = checkout("second")
+    main.run("up", "-d", "db")
+    second.run("up", "-d", "--free-ports", "db", "docs")
+    second.run("stop")
+    second.run("run", "docs", "python", "-S", "call.py")
+    assert rows(main) == []
+    second.run("stop", "db")
+    second.run("run", "docs", "python", "-S", "call.py")
+    assert rows(main) == ["second"]
+
+
+@pytest.mark.skipif(not IS_LINUX, reason="only Linux refuses another checkout's tasks")
+@pytest.mark.parametrize("replicas", [0, 1])
+def test_a_refusal_at_the_old_port_is_announced_only_for_a_service_with_replicas(
+    checkout: Worktree, port: int, replicas: int
+) -> None:
+    main = checkout("shop")
+    (main.directory / "compose.yaml").write_text(f"""
+services:
+  db: {{command: python -S db.py, ports: ["{port}:auto"]}}
+  web: {{command: sleep 300, depends_on: [db]}}
+""")
+    second = checkout("second")
+    (second.directory / ".env").write_text("")
+    main.run("up", "-d", "db")
+    notes = second.run("up", "-d", "--free-ports", "--scale", f"db={replicas}").stderr
+    assert ("refuses this project's tasks there" in notes) == bool(replicas)
+
+
 def test_a_process_without_an_address_is_refused_beside_a_server_that_would_serve_it(
     checkout: Worktree, port: int
 ) -> None:
