@@ -23,6 +23,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    node_registry, roles    adding and removing nodes, and changing their roles
    frozen_watch            which tasks another program has paused (`poller`: when to poll the tasks)
    pinned_images           the tags that keep the services' images on the engine
+   manual_counts           the replica counts that differ from the file's, for commands to read while it is down
    events, journal, log    the host's events, in memory and on disk
    retries, leftovers      recovery from failed background work, and from a crash of the previous host
    served_directory        detecting that the cluster directory was moved, or lost files

@@ -1,6 +1,6 @@
 """Handles the calls that the host serves; `wire.calls.ALLOWED` says which callers may make each call."""
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -42,6 +42,7 @@ class HostForAnswers(Protocol):
     def report(self) -> host_calls.HostReport: ...
     async def poll_tasks(self, *, reads_all_ports: bool) -> None: ...
     def declare_ports(self, call: host_calls.DeclarePorts) -> None: ...
+    def end_announced_zeros(self, names: Iterable[str]) -> None: ...
     def shut_down(self) -> None: ...
     async def wait_until_down(self) -> None: ...
 
@@ -51,10 +52,13 @@ class CallHandlers:
 
     def __init__(self, host: HostForAnswers) -> None:
         self._host = host
+        self._announced_zeros: tuple[str, ...] = ()  # by this connection's DeclarePorts
 
     def close(self) -> None:
         """End what lasts only as long as the connection."""
         self._host.power.release_pace(self)
+        if self._announced_zeros:  # the caller may have been interrupted before it wrote them
+            self._host.end_announced_zeros(self._announced_zeros)
 
     def answer(self, call: Call, identity: Identity) -> Coroutine[Any, Any, Answer] | AsyncIterator[Answer]:
         """Return a coroutine for a call with one response, or an iterator for a stream. Raises CallRejected."""
@@ -134,6 +138,7 @@ class CallHandlers:
         return Done()
 
     async def _declare_ports(self, call: host_calls.DeclarePorts) -> Done:
+        self._announced_zeros = call.without_replicas
         self._host.declare_ports(call)
         return Done()
 

@@ -10,7 +10,7 @@ host: if its process is suspended, the cluster carries on without elections or r
 """
 
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
@@ -39,6 +39,7 @@ from swarmtui.host.forking.spawning import ForkServer, Spawn
 from swarmtui.host.frozen_watch import FrozenWatch
 from swarmtui.host.journal import HostJournal
 from swarmtui.host.leftovers import kill_leftovers, read_processes, write_processes
+from swarmtui.host.manual_counts import record_manual_counts
 from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.node_client import NodeClient
@@ -255,6 +256,13 @@ class Host:
         }
         if not self.manifest.is_temporary:  # its tasks are refused at the old ports, and the test is told
             jobs["looking for wrong connections"] = partial(self._wrong_servers.run, self._journal.on_change)
+            jobs["recording the replica counts"] = partial(
+                record_manual_counts,
+                self.layout.directory,
+                lambda: self._feed.newest_view,
+                lambda: self._records_changed.upcoming,
+                self._try_write,
+            )
         return jobs
 
     async def _start_supervisor(self, supervisor: NodeSupervisor) -> None:
@@ -287,6 +295,10 @@ class Host:
         if not self.manifest.is_temporary:  # other clusters refuse its tasks at every port
             self._own_ports.declare(call)
             self._wrong_servers.update_ports()
+
+    def end_announced_zeros(self, names: Iterable[str]) -> None:
+        self._own_ports.end_announcements(names)
+        self._wrong_servers.on_change()
 
     def report(self) -> HostReport:
         frozen_task_ids = self._frozen.frozen_task_ids()

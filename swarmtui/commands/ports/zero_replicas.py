@@ -1,4 +1,4 @@
-"""Finds the services that `up` or `run` leaves at a 0 of the file or of a command. The cluster need not be running.
+"""Predicts which services have no replicas after `up` or `run`. The cluster need not be running.
 
 No start is refused for the port of such a service, because the user may want another server in its place.
 """
@@ -6,30 +6,34 @@ No start is refused for the port of such a service, because the user may want an
 from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.start import Start
-from swarmtui.datadir.markers.own_ports import OwnPorts, read_own_ports
+from swarmtui.datadir.markers.manual_counts import ManualCount, read_manual_counts
 from swarmtui.objects.specs import ServiceSpec, replicas_of
 
 
 def find_without_replicas(start: Start) -> set[str]:
-    record = read_own_ports(start.project.directory)
+    manual_counts = read_manual_counts(start.project.directory)
     names = set()
     for spec in all_services(start.project):
-        if has_no_replicas(spec, start.options, record, is_selected=spec.name in start.services):
+        manual = manual_counts.get(spec.name)
+        if predict_replicas(spec, manual, start.options, is_selected=spec.name in start.services) == 0:
             names.add(spec.name)
     return names
 
 
-def has_no_replicas(spec: ServiceSpec, options: UpOptions, record: OwnPorts, *, is_selected: bool) -> bool:
-    """This command's `--scale` comes first, then the 0 of an earlier command, and then the count in the file."""
+def predict_replicas(
+    spec: ServiceSpec, manual: ManualCount | None, options: UpOptions, *, is_selected: bool
+) -> int | None:
+    """Return the count that `apply.plan._with_manual_changes` will give the service, or None for a global one.
+
+    `spec` is from the file, and `manual` is the count that an earlier command has set in its place.
+    """
     scale = dict(options.scale)
     if spec.name in scale:
-        return scale[spec.name] == 0
-    count_in_file = replicas_of(spec.mode)
-    if spec.name not in record.scaled_to_zero:
-        return count_in_file == 0
-
-    # The earlier 0 lasts until a command resets the service, or applies an edited count.
-    is_count_edited = spec.name in record.file_counts and record.file_counts[spec.name] != count_in_file
-    if spec.name in options.reset or (is_selected and is_count_edited):
-        return count_in_file == 0
-    return True
+        return scale[spec.name]
+    in_file = replicas_of(spec.mode)
+    if manual is None:
+        return in_file
+    if not is_selected:  # the command does not change this service, whatever the file says now
+        return manual.replicas
+    is_edited = manual.in_file is not None and manual.in_file != in_file
+    return in_file if is_edited or spec.name in options.reset else manual.replicas

@@ -9,10 +9,11 @@ from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, closing
 
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
 from swarmtui.commands.run.connection_watch import ConnectionWatch
-from swarmtui.datadir.markers.own_ports import read_own_ports
+from swarmtui.datadir.markers.manual_counts import read_manual_counts
 from swarmtui.datadir.port_watchers import PortWatcher, run_watcher_name
 from swarmtui.health.ports.watched import WatchedPort, is_given_up
 from swarmtui.objects.records import Service
@@ -22,7 +23,8 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 def ports_to_watch(project: LoadedProject, deployed: Mapping[str, Service]) -> dict[int, WatchedPort]:
     """Return the ports at which the program may reach the wrong server. `deployed` are a running cluster's services."""
-    services = project.services.values()
+    inactive = project.file.disabled_services if project.file is not None else ()
+    services = [spec for spec in all_services(project) if spec.name in project.services or spec.name not in inactive]
     unmovable = fixed_ports(services)
     declared = {**declared_ports(services), **unmovable}
     watched_ports = {port: WatchedPort(name, can_move=port not in unmovable) for port, name in declared.items()}
@@ -31,9 +33,12 @@ def ports_to_watch(project: LoadedProject, deployed: Mapping[str, Service]) -> d
             change.old: WatchedPort(change.service, change.new) for change in project.ports.table.tcp_changes
         }
     given_up = {name for name, service in deployed.items() if is_given_up(service)}
-    if not deployed:
-        given_up = set(read_own_ports(project.directory).scaled_to_zero)
-    given_up |= {spec.name for spec in services if spec.name not in deployed and replicas_of(spec.mode) == 0}
+    manual_counts = read_manual_counts(project.directory)
+    for spec in services:
+        manual = manual_counts.get(spec.name)
+        replicas = replicas_of(spec.mode) if manual is None else manual.replicas
+        if spec.name not in deployed and replicas == 0:
+            given_up.add(spec.name)
     return {port: watched for port, watched in watched_ports.items() if watched.service not in given_up}
 
 

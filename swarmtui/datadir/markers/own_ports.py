@@ -1,10 +1,8 @@
 """Lists the ports that the project's file gives to its own services, so that other clusters refuse its tasks there.
 
-The host writes it (`host.ports.own_ports`). The hosts of other clusters read `ports` (`host.network.guard`), and
-commands read `scaled_to_zero`, also while the cluster is stopped.
+The host writes it (`host.ports.own_ports`). The hosts of other clusters read it (`host.network.guard`).
 """
 
-from collections.abc import Mapping
 from pathlib import Path
 
 import attrs
@@ -26,8 +24,7 @@ class OwnPort:
 class OwnPorts:
     ports: tuple[OwnPort, ...] = ()  # those that are guarded now
     declared: tuple[DeclaredPort, ...] = ()  # all that the latest `up` has declared, for the next host
-    scaled_to_zero: tuple[str, ...] = ()  # the services that `scale db=0` or `up --scale db=0` has left at 0
-    file_counts: Mapping[str, int] = frozendict()  # the replicas that the file gave each of those; 0.20.0 wrote none
+    scaled_to_zero: tuple[str, ...] = ()  # only 0.20.0 has written it; `manual_counts` replaces it
 
     def find(self, port: int) -> OwnPort | None:
         return next((own for own in self.ports if own.port == port), None)

@@ -18,7 +18,7 @@ class WatchedPort(Struct, frozen=True):
 
     service: str
     new_port: int = 0
-    is_served: bool = False  # whether the cluster runs the service at `new_port`
+    is_served: bool = False  # whether the cluster has the service at `new_port`
     can_move: bool = True  # with --free-ports
 
 
@@ -33,7 +33,7 @@ def find_watched_ports(
         if service is None:
             watched_ports[change.old] = WatchedPort(change.service, change.new)
         elif not is_given_up(service) and not _runs_on_host_network(service, tasks):
-            watched_ports[change.old] = WatchedPort(change.service, change.new, is_served=not service.stopped)
+            watched_ports[change.old] = WatchedPort(change.service, change.new, is_served=not service.left_out)
     for port, name in taken:
         service = by_name.get(name)
         if service is not None and is_from_project(service) and not service.wants_none:

@@ -33,7 +33,7 @@ def task(state: TaskState, spec: TaskSpec = PROCFILE_LINE, *ports: PortConfig, s
         ([DB], WatchedPort("db", 14231, is_served=True), WatchedPort("db")),
         ([], WatchedPort("db", 14231), None),
         ([attrs.evolve(DB, run_state=RunState.LEFT_OUT)], WatchedPort("db", 14231), None),
-        ([attrs.evolve(DB, run_state=RunState.STOPPED)], WatchedPort("db", 14231), None),
+        ([attrs.evolve(DB, run_state=RunState.STOPPED)], WatchedPort("db", 14231, is_served=True), None),
         ([attrs.evolve(DB, run_state=RunState.STOPPED, stopped_by_name=True)], None, None),
         ([db_with(mode=ReplicatedMode(0))], None, None),
     ],

@@ -76,8 +76,8 @@ MUTATIONS = (
         name="an-edited-count-keeps-its-port-unguarded",
         rule="a count that is edited in the file ends a command's 0",
         file="swarmtui/commands/ports/zero_replicas.py",
-        old=" or (is_selected and is_count_edited)",
-        new="",
+        old="is_edited or spec.name",
+        new="spec.name",
         tests=("tests/commands/ports/test_zero_replicas.py",),
     ),
     Mutation(

@@ -3,6 +3,9 @@
 import pytest
 import trio
 
+from swarmtui.commands.apply import carry_out
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.datadir.markers.manual_counts import ManualCount, read_manual_counts
 from swarmtui.datadir.markers.own_ports import read_own_ports
 from tests.system.virtual.projects import compose, running
 from tests.system.virtual.world import World, simulated
@@ -297,4 +300,17 @@ async def test_a_stopped_cluster_knows_what_was_last_scaled_to_zero(world: World
     compose(world, db={"ports": ["5432:auto"]}, cache={"ports": ["6379:auto"]}, web={})
     for line in ("up -d --scale db=0", "scale db=1 cache=0", "down"):
         await world.must(line)
-    assert read_own_ports(world.cluster_directory).scaled_to_zero == ("cache",)
+    assert read_manual_counts(world.cluster_directory) == {"cache": ManualCount(0, in_file=1)}
+
+
+@simulated
+async def test_a_scale_to_zero_that_was_never_written_lifts_no_guard(world: World, monkeypatch) -> None:
+    async def fail(*arguments) -> None:
+        assert await guarded_ports(world) == []
+        raise CommandFailed("interrupted")
+
+    compose(world, db={"ports": ["5432:auto"]}, web={})
+    await world.must("up -d")
+    monkeypatch.setattr(carry_out._Writer, "_write_services", fail)
+    await world.must_fail("up -d --scale db=0")
+    assert await guarded_ports(world) == [5432]

@@ -1,21 +1,24 @@
 """Keeps `own-ports.json` in step with the latest `up` and the store."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Iterable
 from functools import partial
 from pathlib import Path
 
 import attrs
 
 from swarmtui.datadir.markers.own_ports import OwnPort, own_ports_marker, read_own_ports
-from swarmtui.host.feed import ManagerView
-from swarmtui.host.ports.own_ports.rules import choose_guarded_ports, find_scaled_to_zero
+from swarmtui.host.ports.own_ports.rules import choose_guarded_ports
 from swarmtui.objects.moved_ports.table import PortTable
+from swarmtui.objects.records import Service
 from swarmtui.objects.specs import replicas_of
 from swarmtui.wire.host_calls import DeclaredPort, DeclarePorts
 
 
 class OwnPortRecord:
-    """Holds what the latest `up` has declared, and writes the file. A new host begins with the last one's file.
+    """Holds the ports that the latest `up` has declared. A new host takes them from the last one's file.
+
+    `up --scale db=0` starts tasks that may use another server at once, but the host sees the 0 in the store a moment
+    later. So `up` announces it first. The announcement lifts the guard until the store has the 0, or `up` has ended.
 
     `try_write` runs a write to the cluster's `directory`, and reports a failure.
     """
@@ -26,27 +29,24 @@ class OwnPortRecord:
         last = read_own_ports(directory)
         # A file of 0.20.0 has no `declared`, only the guarded ports.
         self._declared = last.declared or tuple(DeclaredPort(own.port, own.service) for own in last.ports)
-        # The host's view of the store lags, and is empty at first. A task could start in that time, and be refused at
-        # the server that the user has asked for. So these services count as having 0 replicas until the view shows it.
-        self._expected_at_zero = set(last.scaled_to_zero)
+        self._announced_zeros: set[str] = set()  # the names of their services
 
     def declare(self, call: DeclarePorts) -> None:
-        """Take the ports for the next `update`."""
+        """Take the ports and the announcements for the next `update`."""
         self._declared = call.ports
-        self._expected_at_zero = set(call.without_replicas)
+        self._announced_zeros = set(call.without_replicas)
 
-    def update(self, view: ManagerView, table: PortTable) -> tuple[OwnPort, ...]:
+    def end_announcements(self, names: Iterable[str]) -> None:
+        """From now on, the store alone says whether these services have replicas."""
+        self._announced_zeros.difference_update(names)
+
+    def update(self, stored: Collection[Service], table: PortTable) -> tuple[OwnPort, ...]:
         """Write the file if it is outdated, and return the guarded ports."""
-        services = view.services.values()
-        self._expected_at_zero -= {service.name for service in services if replicas_of(service.mode) == 0}
-        candidates = (port for port in self._declared if port.service not in self._expected_at_zero)
-        guarded = tuple(choose_guarded_ports(candidates, services, table))
-
+        self.end_announcements(service.name for service in stored if replicas_of(service.mode) == 0)
+        candidates = (port for port in self._declared if port.service not in self._announced_zeros)
+        guarded = tuple(choose_guarded_ports(candidates, stored, table))
         old = read_own_ports(self._directory)
         new = attrs.evolve(old, ports=guarded, declared=self._declared)
-        if view.cluster is not None:  # otherwise no manager has answered yet, and the file knows more than the view
-            file_counts = find_scaled_to_zero(services)
-            new = attrs.evolve(new, scaled_to_zero=tuple(sorted(file_counts)), file_counts=file_counts)
         if new != old:
             self._try_write(partial(own_ports_marker(self._directory).write, new, durable=False))
         return guarded

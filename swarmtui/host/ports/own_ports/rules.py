@@ -6,7 +6,6 @@ from swarmtui.datadir.markers.own_ports import OwnPort
 from swarmtui.health.ports.watched import is_given_up
 from swarmtui.objects.moved_ports.table import PortTable
 from swarmtui.objects.records import Service
-from swarmtui.objects.specs import replicas_of
 from swarmtui.wire.host_calls import DeclaredPort
 
 
@@ -33,15 +32,5 @@ def _is_guarded(port: DeclaredPort, service: Service | None) -> bool:
 
 
 def _is_deployed(service: Service | None) -> bool:
-    """Whether it is in the store, and was not left out by the `up` that started the cluster."""
+    """Whether it is in the store, and not stopped because `up` has left it out."""
     return service is not None and not service.left_out
-
-
-def find_scaled_to_zero(stored: Iterable[Service]) -> dict[str, int]:
-    """Return the services that have no replicas although their file gives them some, each with the file's count."""
-    file_counts = {}
-    for service in stored:
-        count_in_file = replicas_of(service.file_spec.mode) if service.file_spec is not None else None
-        if replicas_of(service.mode) == 0 and count_in_file:
-            file_counts[service.name] = count_in_file
-    return file_counts

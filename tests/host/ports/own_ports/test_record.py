@@ -2,11 +2,11 @@
 
 from pathlib import Path
 
+from swarmtui.datadir.markers.manual_counts import ManualCount, ManualCounts, manual_counts_marker, read_manual_counts
 from swarmtui.datadir.markers.own_ports import FILE_NAME, read_own_ports
-from swarmtui.host.feed import ManagerView
 from swarmtui.host.ports.own_ports.record import OwnPortRecord
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS
-from swarmtui.objects.records import Cluster, Service
+from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
 from swarmtui.wire.host_calls import DeclaredPort, DeclarePorts
 
@@ -17,13 +17,12 @@ def start_host(directory: Path) -> OwnPortRecord:
     return OwnPortRecord(directory, lambda write: write())
 
 
-def with_db(replicas: int) -> ManagerView:
-    db = Service(id="db", spec=ServiceSpec("db", mode=ReplicatedMode(replicas)), file_spec=ServiceSpec("db"))
-    return ManagerView(services={"db": db}, cluster=Cluster(id="c", name="shop"))
+def with_db(replicas: int) -> list[Service]:
+    return [Service(id="db", spec=ServiceSpec("db", mode=ReplicatedMode(replicas)))]
 
 
-def guarded(record: OwnPortRecord, view: ManagerView) -> list[int]:
-    return [own.port for own in record.update(view, NO_MOVED_PORTS)]
+def guarded(record: OwnPortRecord, stored: list[Service]) -> list[int]:
+    return [own.port for own in record.update(stored, NO_MOVED_PORTS)]
 
 
 def test_an_announced_zero_holds_until_the_store_has_it(tmp_path):
@@ -39,21 +38,19 @@ def test_the_next_up_withdraws_a_zero_that_was_never_written(tmp_path):
     assert guarded(record, with_db(1)) == [5432]
 
 
-def test_the_next_host_keeps_the_ports_and_the_zeros_until_a_manager_answers(tmp_path):
+def test_the_next_host_keeps_the_ports_that_are_not_guarded_now(tmp_path):
     first = start_host(tmp_path)
     first.declare(DeclarePorts(PORTS))
     assert guarded(first, with_db(0)) == []
-    second = start_host(tmp_path)
-    assert guarded(second, ManagerView()) == []
-    assert read_own_ports(tmp_path).file_counts == {"db": 1}
-    assert [guarded(second, with_db(replicas)) for replicas in (0, 1)] == [[], [5432]]
-    assert read_own_ports(tmp_path).scaled_to_zero == ()
+    assert guarded(start_host(tmp_path), with_db(1)) == [5432]
 
 
 def test_a_record_of_0_20_keeps_its_ports_and_zeros(tmp_path):
     (tmp_path / FILE_NAME).write_text('{"ports":[{"port":6379,"service":"cache"}],"scaled_to_zero":["db"]}')
-    assert guarded(start_host(tmp_path), ManagerView()) == [6379]
-    assert read_own_ports(tmp_path).scaled_to_zero == ("db",)
+    assert guarded(start_host(tmp_path), []) == [6379]
+    assert read_manual_counts(tmp_path) == {"db": ManualCount(0)}
+    manual_counts_marker(tmp_path).write(ManualCounts())
+    assert read_manual_counts(tmp_path) == {}
 
 
 def test_a_write_that_has_failed_is_repeated(tmp_path):

@@ -4,16 +4,15 @@ import attrs
 import pytest
 
 from swarmtui.datadir.markers.own_ports import OwnPort
-from swarmtui.host.ports.own_ports.rules import choose_guarded_ports, find_scaled_to_zero
+from swarmtui.host.ports.own_ports.rules import choose_guarded_ports
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, MovedPort, PortTable
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.specs import GlobalMode, ReplicatedMode, ServiceSpec
+from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
 from swarmtui.wire.host_calls import DeclaredPort
 
 ONE = ServiceSpec("db")
 NONE = ServiceSpec("db", mode=ReplicatedMode(0))
-GLOBAL = ServiceSpec("db", mode=GlobalMode())
 DB = Service(id="db", spec=ONE)
 STOPPED = attrs.evolve(DB, run_state=RunState.STOPPED)
 LEFT_OUT = attrs.evolve(DB, run_state=RunState.LEFT_OUT)
@@ -39,11 +38,3 @@ def test_a_port_is_guarded_unless_the_user_wants_another_server(services, if_req
     assert choose_guarded_ports([DeclaredPort(5432, "db")], services, NO_MOVED_PORTS) == if_required
     assert choose_guarded_ports([DeclaredPort(5432, "db", is_optional=True)], services, NO_MOVED_PORTS) == if_optional
     assert choose_guarded_ports([DeclaredPort(5432, "db")], services, MOVED) == if_moved
-
-
-@pytest.mark.parametrize(
-    ("spec", "file_spec", "expected"),
-    [(NONE, ONE, {"db": 1}), (ONE, ONE, {}), (NONE, NONE, {}), (ONE, NONE, {}), (NONE, None, {}), (GLOBAL, GLOBAL, {})],
-)
-def test_only_a_zero_that_differs_from_the_file_is_a_commands(spec, file_spec, expected):
-    assert find_scaled_to_zero([Service(id="db", spec=spec, file_spec=file_spec)]) == expected

@@ -314,6 +314,20 @@ services:
     assert ("refuses this project's tasks there" in notes) == bool(replicas)
 
 
+def test_a_service_that_scale_has_raised_from_the_files_zero_needs_its_port(checkout: Worktree, port: int) -> None:
+    main = checkout("shop")
+    write_compose_file(main, f"{port}:auto")
+    second = checkout("second")
+    file = second.directory / "compose.yaml"
+    file.write_text(file.read_text().replace("db: {", "db: {deploy: {replicas: 0}, "))
+    (second.directory / ".env").write_text("")
+    for words in (("up", "-d", "db", "docs"), ("scale", "db=1"), ("down",)):
+        second.run(*words)
+    main.run("up", "-d", "db")
+    assert f"has port {port} of db" in second.run("up", "-d", "docs", expect=1).stderr
+    second.run("up", "-d", "--reset", "db", "db", "docs")
+
+
 def test_a_process_without_an_address_is_refused_beside_a_server_that_would_serve_it(
     checkout: Worktree, port: int
 ) -> None:

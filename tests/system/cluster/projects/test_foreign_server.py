@@ -106,6 +106,29 @@ def test_run_uses_the_other_server_only_while_db_is_scaled_to_0(real: RealCluste
         assert count_callers(server) == 1
 
 
+@linux_only("only it reads the connections of run quickly")
+@pytest.mark.parametrize("profiles", ["[]", "[tools]"])
+def test_run_warns_of_the_other_server_whatever_the_profile(real: RealCluster, port: int, profiles: str) -> None:
+    (real.directory / "call.py").write_text(f"""
+import socket
+socket.create_connection(("127.0.0.1", {port}), timeout=20).recv(1)
+""")
+    (real.directory / "compose.yaml").write_text(f"""
+services:
+  db: {{command: sleep 300, ports: ["{port}:auto"]}}
+  seed: {{command: python -S call.py, profiles: {profiles}}}
+""")
+    argv = [sys.executable, "-m", "swarmtui", "run", "seed"]
+    with (
+        socket.create_server(("127.0.0.1", port)) as server,
+        subprocess.Popen(argv, cwd=real.directory, env=real.environment, stderr=subprocess.PIPE, text=True) as run,
+    ):
+        is_warned = any("wrong server" in line for line in run.stderr)
+        server.close()  # ends the program
+        run.communicate()
+    assert is_warned
+
+
 def test_a_server_on_the_same_port_of_another_address_holds_nothing_back(real: RealCluster, port: int) -> None:
     (real.directory / "compose.yaml").write_text(f"""
 services:
