@@ -292,7 +292,7 @@ class Host:
             await run_concurrently([refresh_ports, self._frozen.refresh, self._wrong_servers.refresh])
 
     def declare_ports(self, call: DeclarePorts) -> None:
-        if not self.manifest.is_temporary:  # other clusters refuse its tasks at every port
+        if not self.manifest.is_temporary:  # it has a guard of its own (`network.guard`)
             self._own_ports.declare(call)
             self._wrong_servers.update_ports()
 

@@ -32,7 +32,7 @@ async def record_manual_counts(
 
 
 def find_manual_counts(services: Iterable[Service]) -> dict[str, ManualCount]:
-    """Return the counts that differ from what `up` last read in the file."""
+    """Return the counts that differ from those that the last `up` took as the file's."""
     counts = {}
     for service in services:
         replicas = replicas_of(service.mode)

@@ -23,9 +23,10 @@ def find_without_replicas(start: Start) -> set[str]:
 def predict_replicas(
     spec: ServiceSpec, manual: ManualCount | None, options: UpOptions, *, is_selected: bool
 ) -> int | None:
-    """Return the count that `apply.plan._with_manual_changes` will give the service, or None for a global one.
+    """Return the service's count after this command, or None for a global one.
 
-    `spec` is from the file, and `manual` is the count that an earlier command has set in its place.
+    `spec` is from the file. `manual` is the count that an earlier command has set in its place, which lasts until the
+    file's count is edited or `--reset` names the service. That is the rule by which `apply.plan` later writes it.
     """
     scale = dict(options.scale)
     if spec.name in scale:
@@ -35,5 +36,5 @@ def predict_replicas(
         return in_file
     if not is_selected:  # the command does not change this service, whatever the file says now
         return manual.replicas
-    is_edited = manual.in_file is not None and manual.in_file != in_file
+    is_edited = manual.in_file is not None and manual.in_file != in_file  # 0.20.0 did not record `in_file`
     return in_file if is_edited or spec.name in options.reset else manual.replicas

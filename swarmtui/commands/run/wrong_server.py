@@ -5,7 +5,7 @@ does for tasks. Another cluster that forwards such a port refuses the program.
 """
 
 import os
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import asynccontextmanager, closing
 
 from swarmtui.commands.framework.command import Context
@@ -13,18 +13,19 @@ from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
 from swarmtui.commands.run.connection_watch import ConnectionWatch
-from swarmtui.datadir.markers.manual_counts import read_manual_counts
+from swarmtui.datadir.markers.manual_counts import ManualCount, read_manual_counts
 from swarmtui.datadir.port_watchers import PortWatcher, run_watcher_name
 from swarmtui.health.ports.watched import WatchedPort, is_given_up
 from swarmtui.objects.records import Service
-from swarmtui.objects.specs import replicas_of
+from swarmtui.objects.specs import ServiceSpec, replicas_of
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 
 def ports_to_watch(project: LoadedProject, deployed: Mapping[str, Service]) -> dict[int, WatchedPort]:
     """Return the ports at which the program may reach the wrong server. `deployed` are a running cluster's services."""
-    inactive = project.file.disabled_services if project.file is not None else ()
-    services = [spec for spec in all_services(project) if spec.name in project.services or spec.name not in inactive]
+    specs = all_services(project)
+    unused = _with_unused_profile(project, deployed)
+    services = [spec for spec in specs if spec.name not in unused]
     unmovable = fixed_ports(services)
     declared = {**declared_ports(services), **unmovable}
     watched_ports = {port: WatchedPort(name, can_move=port not in unmovable) for port, name in declared.items()}
@@ -32,14 +33,28 @@ def ports_to_watch(project: LoadedProject, deployed: Mapping[str, Service]) -> d
         watched_ports |= {
             change.old: WatchedPort(change.service, change.new) for change in project.ports.table.tcp_changes
         }
-    given_up = {name for name, service in deployed.items() if is_given_up(service)}
-    manual_counts = read_manual_counts(project.directory)
-    for spec in services:
+    given_up = _given_up(specs, deployed, read_manual_counts(project.directory))
+    return {port: watched for port, watched in watched_ports.items() if watched.service not in given_up}
+
+
+def _with_unused_profile(project: LoadedProject, deployed: Mapping[str, Service]) -> set[str]:
+    """Name the services of inactive profiles, unless this command or an earlier one has selected them."""
+    inactive = project.file.disabled_services if project.file is not None else ()
+    started = (name for name, service in deployed.items() if not service.left_out)
+    return set(inactive).difference(project.services, started)
+
+
+def _given_up(
+    specs: Iterable[ServiceSpec], deployed: Mapping[str, Service], manual_counts: Mapping[str, ManualCount]
+) -> set[str]:
+    """Name the services in whose place the user may want another server."""
+    names = {name for name, service in deployed.items() if is_given_up(service)}
+    for spec in specs:
         manual = manual_counts.get(spec.name)
         replicas = replicas_of(spec.mode) if manual is None else manual.replicas
         if spec.name not in deployed and replicas == 0:
-            given_up.add(spec.name)
-    return {port: watched for port, watched in watched_ports.items() if watched.service not in given_up}
+            names.add(spec.name)
+    return names
 
 
 @asynccontextmanager

@@ -29,7 +29,7 @@ async def declare_own_ports(
 
 
 def ports_in_files(services: Iterable[ServiceSpec], with_inactive_profile: Collection[str]) -> list[DeclaredPort]:
-    """Return the ports of all services. One that a plain `up` gives no tasks is optional."""
+    """Return the ports of all services. One is optional if its service has an inactive profile or 0 replicas."""
     ports = []
     for spec in services:
         is_optional = spec.name in with_inactive_profile or replicas_of(spec.mode) == 0

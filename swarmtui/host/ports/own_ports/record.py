@@ -18,7 +18,8 @@ class OwnPortRecord:
     """Holds the ports that the latest `up` has declared. A new host takes them from the last one's file.
 
     `up --scale db=0` starts tasks that may use another server at once, but the host sees the 0 in the store a moment
-    later. So `up` announces it first. The announcement lifts the guard until the store has the 0, or `up` has ended.
+    later. So `up` announces it first. The announcement lifts the guard until the store has the 0. It also ends when
+    the connection of `up` closes (`host.answers`), because an interrupted `up` never writes the 0.
 
     `try_write` runs a write to the cluster's `directory`, and reports a failure.
     """
@@ -41,7 +42,10 @@ class OwnPortRecord:
         self._announced_zeros.difference_update(names)
 
     def update(self, stored: Collection[Service], table: PortTable) -> tuple[OwnPort, ...]:
-        """Write the file if it is outdated, and return the guarded ports."""
+        """Write the file if it is outdated, and return the guarded ports. Announcements that have come true end.
+
+        `WrongServerWatch` calls this after each change, and then registers the ports with the other clusters.
+        """
         self.end_announcements(service.name for service in stored if replicas_of(service.mode) == 0)
         candidates = (port for port in self._declared if port.service not in self._announced_zeros)
         guarded = tuple(choose_guarded_ports(candidates, stored, table))

@@ -1,0 +1,38 @@
+"""At which ports the program of `run` may reach the wrong server."""
+
+import attrs
+import pytest
+
+from swarmtui.commands.loading.loaded_project import BorrowedFiles, ChosenPorts, LoadedProject
+from swarmtui.commands.run.wrong_server import ports_to_watch
+from swarmtui.datadir.markers.manual_counts import ManualCount, ManualCounts, manual_counts_marker
+from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, MovedPort, PortTable
+from swarmtui.objects.records import Service
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
+from swarmtui.project.cluster_file import ClusterFile
+
+DB = ServiceSpec("db", endpoint_spec=EndpointSpec((PortConfig(5432),)))
+RUNNING = Service(id="db", spec=DB)
+MOVED = PortTable(changes=(MovedPort("db", 5432, 20000),))
+
+
+def with_inactive_db(tmp_path, table: PortTable) -> LoadedProject:
+    file = ClusterFile(name="shop", disabled_services=("db",))
+    return LoadedProject(tmp_path, BorrowedFiles(file, ()), ports=ChosenPorts(table, {"db": DB}))
+
+
+@pytest.mark.parametrize(
+    ("deployed", "expected"),
+    [({}, []), ({"db": RUNNING}, [5432]), ({"db": attrs.evolve(RUNNING, run_state=RunState.LEFT_OUT)}, [])],
+)
+def test_the_port_of_an_inactive_profile_is_watched_once_its_service_is_started(tmp_path, deployed, expected):
+    assert list(ports_to_watch(with_inactive_db(tmp_path, NO_MOVED_PORTS), deployed)) == expected
+
+
+@pytest.mark.parametrize(("replicas", "expected"), [(0, []), (2, [5432])])
+def test_an_old_port_is_watched_unless_its_service_was_scaled_to_zero(tmp_path, replicas, expected):
+    project = with_inactive_db(tmp_path, MOVED)
+    project.directory.mkdir()
+    manual_counts_marker(project.directory).write(ManualCounts({"db": ManualCount(replicas, in_file=1)}))
+    assert list(ports_to_watch(project, {})) == expected
