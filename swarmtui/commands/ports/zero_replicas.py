@@ -23,18 +23,18 @@ def find_without_replicas(start: Start) -> set[str]:
 def predict_replicas(
     spec: ServiceSpec, manual: ManualCount | None, options: UpOptions, *, is_selected: bool
 ) -> int | None:
-    """Return the service's count after this command, or None for a global one.
+    """Return the service's count after this command, or None for a global one. `spec` is from the file.
 
-    `spec` is from the file. `manual` is the count that an earlier command has set in its place, which lasts until the
-    file's count is edited or `--reset` names the service. That is the rule by which `apply.plan` later writes it.
+    `manual` is from an earlier `scale db=N` or `up --scale db=0`. Any other `--scale` lasts only until the next `up`.
     """
     scale = dict(options.scale)
     if spec.name in scale:
         return scale[spec.name]
-    in_file = replicas_of(spec.mode)
+    in_file_now = replicas_of(spec.mode)
     if manual is None:
-        return in_file
+        return in_file_now
     if not is_selected:  # the command does not change this service, whatever the file says now
         return manual.replicas
-    is_edited = manual.in_file is not None and manual.in_file != in_file  # 0.20.0 did not record `in_file`
-    return in_file if is_edited or spec.name in options.reset else manual.replicas
+    # As in `apply.plan`, a manual count ends with `--reset`, or if the count that it replaced has been edited.
+    is_edited = manual.in_file is not None and manual.in_file != in_file_now  # 0.20.0 did not record `in_file`
+    return in_file_now if is_edited or spec.name in options.reset else manual.replicas

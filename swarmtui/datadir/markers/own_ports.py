@@ -17,7 +17,8 @@ FILE_NAME = "own-ports.json"
 class OwnPort:
     port: int  # as in the file, even if it has moved
     service: str
-    is_served: bool = False  # the cluster has the service at a new number, so even `--no-deps` means no other server
+    # Whether the cluster has the service at a new number. The guard then refuses even the tasks of `up --no-deps`.
+    is_served: bool = False
 
 
 @attrs.frozen

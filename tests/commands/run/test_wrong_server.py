@@ -9,8 +9,8 @@ from swarmtui.datadir.markers.manual_counts import ManualCount, ManualCounts, ma
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, MovedPort, PortTable
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
-from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.objects.specs import EndpointSpec, PortConfig, ReplicatedMode, ServiceSpec
+from swarmtui.project.cluster_file import nodes_only_file
 
 DB = ServiceSpec("db", endpoint_spec=EndpointSpec((PortConfig(5432),)))
 RUNNING = Service(id="db", spec=DB)
@@ -18,7 +18,7 @@ MOVED = PortTable(changes=(MovedPort("db", 5432, 20000),))
 
 
 def with_inactive_db(tmp_path, table: PortTable) -> LoadedProject:
-    file = ClusterFile(name="shop", disabled_services=("db",))
+    file = attrs.evolve(nodes_only_file("shop", managers=1, workers=0), disabled_services=("db",))
     return LoadedProject(tmp_path, BorrowedFiles(file, ()), ports=ChosenPorts(table, {"db": DB}))
 
 
@@ -36,3 +36,13 @@ def test_an_old_port_is_watched_unless_its_service_was_scaled_to_zero(tmp_path, 
     project.directory.mkdir()
     manual_counts_marker(project.directory).write(ManualCounts({"db": ManualCount(replicas, in_file=1)}))
     assert list(ports_to_watch(project, {})) == expected
+
+
+@pytest.mark.parametrize("names", [("db", "unused"), ("unused", "db")])
+@pytest.mark.parametrize(("replicas", "expected"), [(0, []), (1, [5432])])
+def test_an_old_port_that_two_services_share_is_the_active_ones(tmp_path, names, replicas, expected):
+    file = attrs.evolve(nodes_only_file("shop", managers=1, workers=0), disabled_services=("unused",))
+    table = PortTable(changes=tuple(MovedPort(name, 5432, 20000) for name in names))
+    project = LoadedProject(tmp_path, BorrowedFiles(file, ()), ports=ChosenPorts(table, {}))
+    db = Service(id="db", spec=attrs.evolve(DB, mode=ReplicatedMode(replicas)))
+    assert list(ports_to_watch(project, {"db": db})) == expected

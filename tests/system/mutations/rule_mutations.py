@@ -68,8 +68,8 @@ MUTATIONS = (
         name="a-running-profile-loses-its-port",
         rule="a running service of an inactive profile keeps its port",
         file="swarmtui/host/ports/own_ports/rules.py",
-        old="_is_deployed(service) or not port.is_optional",
-        new="not port.is_optional",
+        old="if port.service in deployed:",
+        new="if port.service in deployed and not port.is_optional:",
         tests=("tests/host/ports/own_ports/test_rules.py",),
     ),
     Mutation(

@@ -47,7 +47,8 @@ class OwnPortRecord:
         `WrongServerWatch` calls this after each change, and then registers the ports with the other clusters.
         """
         self.end_announcements(service.name for service in stored if replicas_of(service.mode) == 0)
-        candidates = (port for port in self._declared if port.service not in self._announced_zeros)
+        lifted_numbers = {port.number for port in self._declared if port.service in self._announced_zeros}
+        candidates = [port for port in self._declared if port.number not in lifted_numbers]
         guarded = tuple(choose_guarded_ports(candidates, stored, table))
         old = read_own_ports(self._directory)
         new = attrs.evolve(old, ports=guarded, declared=self._declared)

@@ -68,3 +68,9 @@ def test_a_project_without_ports_gets_no_file(tmp_path):
     record.declare(DeclarePorts(()))
     assert guarded(record, with_db(1)) == []
     assert not (tmp_path / FILE_NAME).exists()
+
+
+def test_an_announced_zero_frees_a_port_that_an_unused_service_has_too(tmp_path):
+    record = start_host(tmp_path)
+    record.declare(DeclarePorts((DeclaredPort(5432, "unused"), *PORTS), without_replicas=("db",)))
+    assert guarded(record, []) == []

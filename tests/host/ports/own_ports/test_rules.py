@@ -38,3 +38,9 @@ def test_a_port_is_guarded_unless_the_user_wants_another_server(services, if_req
     assert choose_guarded_ports([DeclaredPort(5432, "db")], services, NO_MOVED_PORTS) == if_required
     assert choose_guarded_ports([DeclaredPort(5432, "db", is_optional=True)], services, NO_MOVED_PORTS) == if_optional
     assert choose_guarded_ports([DeclaredPort(5432, "db")], services, MOVED) == if_moved
+
+
+@pytest.mark.parametrize(("db", "expected"), [(DB, SERVED), (attrs.evolve(DB, spec=NONE), [])])
+def test_a_port_that_two_services_share_is_the_deployed_ones(db, expected):
+    declared = [DeclaredPort(5432, "unused"), DeclaredPort(5432, "db")]
+    assert choose_guarded_ports(declared, [db], MOVED) == expected
