@@ -50,7 +50,7 @@ from swarmtui.host.ports.bridge import BridgePorts
 from swarmtui.host.ports.dependency_check import DependencyCheck
 from swarmtui.host.ports.listening.watch import ListenerWatch
 from swarmtui.host.ports.missing_addresses import with_missing_addresses
-from swarmtui.host.ports.own_ports.record import OwnPortRecord
+from swarmtui.host.ports.own_ports import OwnPortRecord
 from swarmtui.host.ports.published import PublishedPorts
 from swarmtui.host.ports.targets import is_usable
 from swarmtui.host.ports.wrong_server.watch import WrongServerWatch

@@ -31,9 +31,9 @@ def predict_replicas(
     if spec.name in scale:
         return scale[spec.name]
     in_file_now = replicas_of(spec.mode)
-    if manual is None:
+    if manual is None:  # an unselected service's edit is not applied yet, but shows what the user wants
         return in_file_now
-    if not is_selected:  # the command does not change this service, whatever the file says now
+    if not is_selected:  # the command does not change this service
         return manual.replicas
     # As in `apply.plan`, a manual count ends with `--reset`, or if the count that it replaced has been edited.
     is_edited = manual.in_file is not None and manual.in_file != in_file_now  # 0.20.0 did not record `in_file`

@@ -9,18 +9,19 @@ from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
 from swarmtui.commands.ports.moved.choose import declared_ports
 from swarmtui.objects.moved_ports.table import PortTable
+from swarmtui.objects.own_ports import DeclaredPort
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec, replicas_of
-from swarmtui.wire.host_calls import DeclaredPort, DeclarePorts
+from swarmtui.wire.host_calls import DeclarePorts
 
 
 async def declare_own_ports(
     context: Context, project: LoadedProject, stored: Iterable[Service], decisions: Iterable[ServiceDecision]
 ) -> None:
     """Call this before the `decisions` are written, so that the host knows the ports when the tasks start."""
-    if not isinstance(project.source, SelectedFiles):  # no other checkout has the same ports
+    if not isinstance(project.source, SelectedFiles):  # a test's cluster, the demo, or one without a file
         return
-    if project.ports is not None:
+    if project.ports is not None:  # --free-ports has moved them
         ports = ports_before_move(project.ports.table)
     else:
         ports = ports_in_files(all_services(project), project.source.file.disabled_services)
@@ -40,7 +41,7 @@ def ports_in_files(services: Iterable[ServiceSpec], with_inactive_profile: Colle
 def ports_before_move(table: PortTable) -> list[DeclaredPort]:
     """Return the numbers that `--free-ports` has replaced, which a program may still have in its code.
 
-    None is optional, because that option asks to stay apart from other checkouts.
+    All are guarded, even those of inactive profiles, because that option asks to stay apart from other checkouts.
     """
     return [DeclaredPort(change.old, change.service) for change in table.tcp_changes]
 

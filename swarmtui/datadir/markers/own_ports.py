@@ -8,17 +8,9 @@ from pathlib import Path
 import attrs
 
 from swarmtui.datadir.markers.marker import Marker, record_marker
-from swarmtui.wire.host_calls import DeclaredPort
+from swarmtui.objects.own_ports import DeclaredPort, OwnPort
 
 FILE_NAME = "own-ports.json"
-
-
-@attrs.frozen
-class OwnPort:
-    port: int  # as in the file, even if it has moved
-    service: str
-    # Whether the cluster has the service at a new number. The guard then refuses even the tasks of `up --no-deps`.
-    is_served: bool = False
 
 
 @attrs.frozen

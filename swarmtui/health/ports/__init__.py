@@ -6,5 +6,6 @@ outages       which of its ports have closed, whether or not that is a problem
 memory        what both remember of a service's earlier tasks
 listening     where the tasks really listen, for display
 watched       the ports at which a task may reach the wrong server
+guarded       the ports at which another checkout's cluster refuses the project's programs
 wrong_server  the words for such a connection
 """

@@ -9,6 +9,6 @@ missing_addresses    which of those processes could not follow a new port
 unhealthy_callers    connections between tasks that need each other to become healthy
 bridge               connections from containers to processes
 listening/           what each task listens on, according to the kernel
-own_ports/           the ports at which other clusters refuse the project's tasks
+own_ports            the ports at which other clusters refuse the project's tasks
 wrong_server/        tasks that connect to one of the project's ports, and reach another program
 """

@@ -46,3 +46,11 @@ def test_an_old_port_that_two_services_share_is_the_active_ones(tmp_path, names,
     project = LoadedProject(tmp_path, BorrowedFiles(file, ()), ports=ChosenPorts(table, {}))
     db = Service(id="db", spec=attrs.evolve(DB, mode=ReplicatedMode(replicas)))
     assert list(ports_to_watch(project, {"db": db})) == expected
+
+
+@pytest.mark.parametrize("names", [("db", "old"), ("old", "db")])
+def test_a_stopped_service_does_not_free_the_port_of_a_running_one(tmp_path, names):
+    table = PortTable(changes=tuple(MovedPort(name, 5432, 20000) for name in names))
+    project = attrs.evolve(with_inactive_db(tmp_path, table), ports=ChosenPorts(table, {}))
+    old = Service(id="old", spec=attrs.evolve(DB, name="old"), run_state=RunState.STOPPED, stopped_by_name=True)
+    assert list(ports_to_watch(project, {"db": RUNNING, "old": old})) == [5432]

@@ -6,9 +6,9 @@ import pytest
 from swarmtui.commands.apply.steps import Action, ServiceDecision
 from swarmtui.commands.up.own_ports import planned_without_replicas, ports_before_move, ports_in_files
 from swarmtui.objects.moved_ports.table import MovedPort, PortTable
+from swarmtui.objects.own_ports import DeclaredPort
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ReplicatedMode, ServiceSpec
-from swarmtui.wire.host_calls import DeclaredPort
 
 DB = ServiceSpec("db", endpoint_spec=EndpointSpec((PortConfig(5432),)))
 AT_ZERO = attrs.evolve(DB, mode=ReplicatedMode(0))

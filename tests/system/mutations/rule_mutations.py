@@ -67,10 +67,10 @@ MUTATIONS = (
     Mutation(
         name="a-running-profile-loses-its-port",
         rule="a running service of an inactive profile keeps its port",
-        file="swarmtui/host/ports/own_ports/rules.py",
+        file="swarmtui/health/ports/guarded.py",
         old="if port.service in deployed:",
         new="if port.service in deployed and not port.is_optional:",
-        tests=("tests/host/ports/own_ports/test_rules.py",),
+        tests=("tests/health/ports/test_guarded.py",),
     ),
     Mutation(
         name="an-edited-count-keeps-its-port-unguarded",

@@ -26,7 +26,7 @@ from swarmtui.host.feed import ManagerView
 from swarmtui.host.network.task_index import NoTask, TaskIndex, get_place
 from swarmtui.host.poller import RECENT_S, Poller
 from swarmtui.host.ports.listening.watch import POLL_INTERVAL_S, PORTABLE_POLL_INTERVAL_S, TASK_BATCH_S
-from swarmtui.host.ports.own_ports.record import OwnPortRecord
+from swarmtui.host.ports.own_ports import OwnPortRecord
 from swarmtui.inspection.connection_scan import ConnectionScan
 from swarmtui.inspection.holder_cache import HolderCache
 from swarmtui.objects.addresses import LOOPBACK

@@ -20,18 +20,19 @@ from swarmtui.datadir.markers.moved_ports import write_port_table
 from swarmtui.datadir.port_watchers import find_watchers, watchers_root
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
-from swarmtui.host.ports.own_ports.record import OwnPortRecord
+from swarmtui.host.ports.own_ports import OwnPortRecord
 from swarmtui.host.ports.wrong_server import watch
 from swarmtui.host.ports.wrong_server.watch import WrongServerWatch
 from swarmtui.inspection import connection_scan as scan
 from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.moved_ports.table import MovedPort, PortTable
+from swarmtui.objects.own_ports import DeclaredPort
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms import IS_LINUX, sock_diag
-from swarmtui.wire.host_calls import DeclaredPort, DeclarePorts
+from swarmtui.wire.host_calls import DeclarePorts
 from tests.host.published import named, published_service
 from tests.support.ports import free_port
 from tests.support.waiting import until

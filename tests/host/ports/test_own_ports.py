@@ -4,11 +4,12 @@ from pathlib import Path
 
 from swarmtui.datadir.markers.manual_counts import ManualCount, ManualCounts, manual_counts_marker, read_manual_counts
 from swarmtui.datadir.markers.own_ports import FILE_NAME, read_own_ports
-from swarmtui.host.ports.own_ports.record import OwnPortRecord
+from swarmtui.host.ports.own_ports import OwnPortRecord
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS
+from swarmtui.objects.own_ports import DeclaredPort
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
-from swarmtui.wire.host_calls import DeclaredPort, DeclarePorts
+from swarmtui.wire.host_calls import DeclarePorts
 
 PORTS = (DeclaredPort(5432, "db"),)
 
@@ -68,9 +69,3 @@ def test_a_project_without_ports_gets_no_file(tmp_path):
     record.declare(DeclarePorts(()))
     assert guarded(record, with_db(1)) == []
     assert not (tmp_path / FILE_NAME).exists()
-
-
-def test_an_announced_zero_frees_a_port_that_an_unused_service_has_too(tmp_path):
-    record = start_host(tmp_path)
-    record.declare(DeclarePorts((DeclaredPort(5432, "unused"), *PORTS), without_replicas=("db",)))
-    assert guarded(record, []) == []

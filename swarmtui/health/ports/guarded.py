@@ -1,34 +1,39 @@
-"""Decides which of the declared ports are guarded. It does no I/O."""
+"""Decides at which ports the cluster of another checkout must refuse this project's tasks, and the program of `run`.
+
+Two checkouts both give 5432 to their `db`, but only the first can listen there. The guard keeps the second one's
+programs out of the first one's database (`host.network.guard`), unless the user asks for that database.
+"""
 
 from collections.abc import Collection
 
-from swarmtui.datadir.markers.own_ports import OwnPort
 from swarmtui.health.ports.watched import is_given_up
 from swarmtui.objects.moved_ports.table import PortTable
+from swarmtui.objects.own_ports import DeclaredPort, OwnPort
 from swarmtui.objects.records import Service
-from swarmtui.wire.host_calls import DeclaredPort
 
 
 def choose_guarded_ports(
-    declared: Collection[DeclaredPort], stored: Collection[Service], table: PortTable
+    declared: Collection[DeclaredPort],
+    stored: Collection[Service],
+    table: PortTable,
+    also_at_zero: Collection[str] = (),
 ) -> list[OwnPort]:
     """Return the ports at which the user expects the project's own server.
 
-    A service is *deployed* if it is in the store, and `up` has not left it out. Its port is guarded unless the user has
-    given the service up, by `stop db` or with 0 replicas. Any other service's port is guarded unless it is optional.
+    `also_at_zero` names the services that have 0 replicas although `stored` does not show it.
     """
+    given_up = {service.name for service in stored if is_given_up(service)}.union(also_at_zero)
     deployed = {service.name for service in stored if not service.left_out}
-    given_up = {service.name for service in stored if is_given_up(service)}
     deployed_numbers = {port.number for port in declared if port.service in deployed}
     moved_numbers = {change.old for change in table.tcp_changes}
     guarded = []
     for port in declared:
         if port.service in given_up:
-            continue
+            continue  # After `stop db`, or with 0 replicas, the user may want another server.
         if port.service in deployed:
             guarded.append(OwnPort(port.number, port.service, is_served=port.number in moved_numbers))
         elif port.number in deployed_numbers:
             continue  # Two services share this port, such as the `db` of two profiles. The deployed one decides.
-        elif not port.is_optional:
+        elif not port.is_optional:  # as after `up web`, which has not started db
             guarded.append(OwnPort(port.number, port.service))
     return guarded

@@ -3,13 +3,12 @@
 import attrs
 import pytest
 
-from swarmtui.datadir.markers.own_ports import OwnPort
-from swarmtui.host.ports.own_ports.rules import choose_guarded_ports
+from swarmtui.health.ports.guarded import choose_guarded_ports
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, MovedPort, PortTable
+from swarmtui.objects.own_ports import DeclaredPort, OwnPort
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
-from swarmtui.wire.host_calls import DeclaredPort
 
 ONE = ServiceSpec("db")
 NONE = ServiceSpec("db", mode=ReplicatedMode(0))

@@ -1,4 +1,8 @@
-"""Keeps `own-ports.json` in step with the latest `up` and the store."""
+"""Keeps the list of guarded ports (`health.ports.guarded`) in `own-ports.json`, where other clusters read it.
+
+`up` declares the ports of the files (`commands.up.own_ports`). The list then follows the services in the store,
+whichever client changes them.
+"""
 
 from collections.abc import Callable, Collection, Iterable
 from functools import partial
@@ -6,20 +10,20 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.datadir.markers.own_ports import OwnPort, own_ports_marker, read_own_ports
-from swarmtui.host.ports.own_ports.rules import choose_guarded_ports
+from swarmtui.datadir.markers.own_ports import own_ports_marker, read_own_ports
+from swarmtui.health.ports.guarded import choose_guarded_ports
 from swarmtui.objects.moved_ports.table import PortTable
+from swarmtui.objects.own_ports import DeclaredPort, OwnPort
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import replicas_of
-from swarmtui.wire.host_calls import DeclaredPort, DeclarePorts
+from swarmtui.wire.host_calls import DeclarePorts
 
 
 class OwnPortRecord:
     """Holds the ports that the latest `up` has declared. A new host takes them from the last one's file.
 
     `up --scale db=0` starts tasks that may use another server at once, but the host sees the 0 in the store a moment
-    later. So `up` announces it first. The announcement lifts the guard until the store has the 0. It also ends when
-    the connection of `up` closes (`host.answers`), because an interrupted `up` never writes the 0.
+    later. So `up` announces the 0 first, and the announcement stands in for the store until then.
 
     `try_write` runs a write to the cluster's `directory`, and reports a failure.
     """
@@ -38,18 +42,17 @@ class OwnPortRecord:
         self._announced_zeros = set(call.without_replicas)
 
     def end_announcements(self, names: Iterable[str]) -> None:
-        """From now on, the store alone says whether these services have replicas."""
+        """An interrupted `up` never writes its 0. So `host.answers` calls this when its connection closes."""
         self._announced_zeros.difference_update(names)
 
     def update(self, stored: Collection[Service], table: PortTable) -> tuple[OwnPort, ...]:
-        """Write the file if it is outdated, and return the guarded ports. Announcements that have come true end.
+        """Write the file if it is outdated, and return the guarded ports.
 
         `WrongServerWatch` calls this after each change, and then registers the ports with the other clusters.
         """
-        self.end_announcements(service.name for service in stored if replicas_of(service.mode) == 0)
-        lifted_numbers = {port.number for port in self._declared if port.service in self._announced_zeros}
-        candidates = [port for port in self._declared if port.number not in lifted_numbers]
-        guarded = tuple(choose_guarded_ports(candidates, stored, table))
+        # Once the store has a 0, its announcement would only hide a later `scale db=1`.
+        self._announced_zeros -= {service.name for service in stored if replicas_of(service.mode) == 0}
+        guarded = tuple(choose_guarded_ports(self._declared, stored, table, also_at_zero=self._announced_zeros))
         old = read_own_ports(self._directory)
         new = attrs.evolve(old, ports=guarded, declared=self._declared)
         if new != old:
