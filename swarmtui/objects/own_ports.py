@@ -7,7 +7,7 @@ import attrs
 class DeclaredPort:
     """A port that may need a guard."""
 
-    number: int  # as in the file, even if it has moved
+    number: int  # the one that a program would call; for a moved port, `up` declares the old one
     service: str
     is_optional: bool = False  # whether the project may do without the service, so that it is guarded only if deployed
 

@@ -1,4 +1,4 @@
-"""Predicts which services have no replicas after `up` or `run`. The cluster need not be running.
+"""Finds the services that the user of `up` or `run` wants to have no replicas. The cluster need not be running.
 
 No start is refused for the port of such a service, because the user may want another server in its place.
 """
@@ -15,25 +15,25 @@ def find_without_replicas(start: Start) -> set[str]:
     names = set()
     for spec in all_services(start.project):
         manual = manual_counts.get(spec.name)
-        if predict_replicas(spec, manual, start.options, is_selected=spec.name in start.services) == 0:
+        if wanted_replicas(spec, manual, start.options, is_selected=spec.name in start.services) == 0:
             names.add(spec.name)
     return names
 
 
-def predict_replicas(
+def wanted_replicas(
     spec: ServiceSpec, manual: ManualCount | None, options: UpOptions, *, is_selected: bool
 ) -> int | None:
-    """Return the service's count after this command, or None for a global one. `spec` is from the file.
+    """Return the count that the user wants, or None for a global service. `spec` is from the file.
 
-    `manual` is from an earlier `scale db=N` or `up --scale db=0`. Any other `--scale` lasts only until the next `up`.
+    `manual` is the count of an earlier command, such as `scale db=0`, if it still holds.
     """
     scale = dict(options.scale)
     if spec.name in scale:
         return scale[spec.name]
     in_file_now = replicas_of(spec.mode)
-    if manual is None:  # an unselected service's edit is not applied yet, but shows what the user wants
+    if manual is None:
         return in_file_now
-    if not is_selected:  # the command does not change this service
+    if not is_selected:  # only a selected service is reset or gets an edited count
         return manual.replicas
     # As in `apply.plan`, a manual count ends with `--reset`, or if the count that it replaced has been edited.
     is_edited = manual.in_file is not None and manual.in_file != in_file_now  # 0.20.0 did not record `in_file`

@@ -43,7 +43,11 @@ def ports_to_watch(project: LoadedProject, stored: Mapping[str, Service]) -> dic
 
 
 def _current_ports(project: LoadedProject, specs: Iterable[ServiceSpec]) -> list[DeclaredPort]:
-    """Return the published ports, and those that processes bind themselves. Those of inactive profiles are optional."""
+    """Return the ports at which the services listen, which under --free-ports are the new numbers.
+
+    They are more than `up` declares to the host, because the command also warns of a server that is no cluster's: at a
+    port that a process binds itself, or at a new number. A service's 0 replicas are left to `_last_known_at_zero`.
+    """
     inactive = project.file.disabled_services if project.file is not None else ()
     ports = []
     for spec in specs:

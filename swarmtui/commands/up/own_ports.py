@@ -41,7 +41,7 @@ def ports_in_files(services: Iterable[ServiceSpec], with_inactive_profile: Colle
 def ports_before_move(table: PortTable) -> list[DeclaredPort]:
     """Return the numbers that `--free-ports` has replaced, which a program may still have in its code.
 
-    All are guarded, even those of inactive profiles, because that option asks to stay apart from other checkouts.
+    Not even those of inactive profiles are optional, because that option asks to stay apart from other checkouts.
     """
     return [DeclaredPort(change.old, change.service) for change in table.tcp_changes]
 

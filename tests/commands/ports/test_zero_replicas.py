@@ -3,7 +3,7 @@
 import pytest
 
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.zero_replicas import predict_replicas
+from swarmtui.commands.ports.zero_replicas import wanted_replicas
 from swarmtui.datadir.markers.manual_counts import ManualCount
 from swarmtui.objects.specs import ReplicatedJobMode, ReplicatedMode, ServiceSpec
 
@@ -37,8 +37,8 @@ RESET = {"reset": ("db",)}
     ],
 )
 def test_a_manual_count_lasts_until_the_service_is_scaled_reset_or_edited(manual, spec, options, expected):
-    assert predict_replicas(spec, manual, UpOptions(**options), is_selected=True) == expected
+    assert wanted_replicas(spec, manual, UpOptions(**options), is_selected=True) == expected
 
 
 def test_an_edited_count_ends_no_zero_of_an_unselected_service():
-    assert predict_replicas(EDITED, SCALED, UpOptions(), is_selected=False) == 0
+    assert wanted_replicas(EDITED, SCALED, UpOptions(), is_selected=False) == 0
