@@ -32,7 +32,7 @@ async def record_manual_counts(
 
 
 def find_manual_counts(services: Iterable[Service]) -> dict[str, ManualCount]:
-    """Return the counts that differ from those that the last `up` took as the file's."""
+    """Return the counts that differ from the file's. `up --scale db=3` counts as the file's, but 0 is manual."""
     counts = {}
     for service in services:
         replicas = replicas_of(service.mode)

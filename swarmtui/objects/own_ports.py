@@ -18,5 +18,6 @@ class OwnPort:
 
     port: int
     service: str
-    # Whether the cluster has the service at a new number. The guard then refuses even the tasks of `up --no-deps`.
+    # Whether the cluster has the service at a new number. The guard then refuses even the tasks of `up --no-deps`,
+    # because that option may only mean updating one service.
     is_served: bool = False

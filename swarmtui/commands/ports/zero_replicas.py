@@ -25,16 +25,19 @@ def wanted_replicas(
 ) -> int | None:
     """Return the count that the user wants, or None for a global service. `spec` is from the file.
 
-    `manual` is the count of an earlier command, such as `scale db=0`, if it still holds.
+    `manual` is the count of an earlier command, such as `scale db=0`.
     """
     scale = dict(options.scale)
     if spec.name in scale:
         return scale[spec.name]
-    in_file_now = replicas_of(spec.mode)
-    if manual is None:
-        return in_file_now
-    if not is_selected:  # only a selected service is reset or gets an edited count
-        return manual.replicas
+    if manual is None or not is_selected:  # only a selected service is reset or gets an edited count
+        return last_known_replicas(spec, manual)
     # As in `apply.plan`, a manual count ends with `--reset`, or if the count that it replaced has been edited.
+    in_file_now = replicas_of(spec.mode)
     is_edited = manual.in_file is not None and manual.in_file != in_file_now  # 0.20.0 did not record `in_file`
     return in_file_now if is_edited or spec.name in options.reset else manual.replicas
+
+
+def last_known_replicas(spec: ServiceSpec, manual: ManualCount | None) -> int | None:
+    """Return the count of a service that the command does not change."""
+    return replicas_of(spec.mode) if manual is None else manual.replicas

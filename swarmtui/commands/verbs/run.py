@@ -56,7 +56,8 @@ lazy from swarmtui.commands.ports.moved.warnings import describe_old_ports_of_ru
 lazy from swarmtui.commands.run.earlier_jobs import keeping_input_and_output, run_earlier_jobs
 lazy from swarmtui.commands.run.prepare import prepared_for_run
 lazy from swarmtui.commands.run.refusals import as_one_off, check_before_dependencies, check_settings
-lazy from swarmtui.commands.run.wrong_server import ports_to_watch, warning_of_wrong_servers
+lazy from swarmtui.commands.run.watched_ports import ports_to_watch
+lazy from swarmtui.commands.run.wrong_server import warning_of_wrong_servers
 lazy from swarmtui.project.compose.service import written_entrypoint
 lazy from swarmtui.project.selection import select_services, without_manual_jobs
 

@@ -4,7 +4,7 @@ import attrs
 import pytest
 
 from swarmtui.commands.loading.loaded_project import BorrowedFiles, ChosenPorts, LoadedProject
-from swarmtui.commands.run.wrong_server import ports_to_watch
+from swarmtui.commands.run.watched_ports import ports_to_watch
 from swarmtui.datadir.markers.manual_counts import ManualCount, ManualCounts, manual_counts_marker
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, MovedPort, PortTable
 from swarmtui.objects.records import Service
