@@ -1,4 +1,4 @@
-"""Copies the manual replica counts from the store to a file, for commands that find the cluster stopped."""
+"""Copies the manual replica counts from the store to a file, which commands can read even while the cluster is down."""
 
 from collections.abc import Callable, Iterable
 from functools import partial
@@ -32,7 +32,7 @@ async def record_manual_counts(
 
 
 def find_manual_counts(services: Iterable[Service]) -> dict[str, ManualCount]:
-    """Return the counts that differ from the file's. `up --scale db=3` counts as the file's, but 0 is manual."""
+    """Return the counts that differ from `file_spec`. `up --scale` writes its count there too, unless that is 0."""
     counts = {}
     for service in services:
         replicas = replicas_of(service.mode)

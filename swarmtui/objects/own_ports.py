@@ -7,7 +7,7 @@ import attrs
 class DeclaredPort:
     """A port that may need a guard."""
 
-    number: int  # the one that a program would call; for a moved port, `up` declares the old one
+    number: int  # a moved port is declared twice, with its old number and its new one
     service: str
     is_optional: bool = False  # whether the project may do without the service, so that it is guarded only if deployed
 
@@ -18,6 +18,6 @@ class OwnPort:
 
     port: int
     service: str
-    # Whether the cluster has the service at a new number. The guard then refuses even the tasks of `up --no-deps`,
-    # because that option may only mean updating one service.
+    # The tasks of `up --no-deps` may call another checkout at this port, unless this cluster serves it at a new number.
+    # Then that option may only mean updating one service (`host.network.guard.is_meant`).
     is_served: bool = False

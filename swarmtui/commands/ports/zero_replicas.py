@@ -39,5 +39,5 @@ def wanted_replicas(
 
 
 def last_known_replicas(spec: ServiceSpec, manual: ManualCount | None) -> int | None:
-    """Return the count of a service that the command does not change."""
+    """Return the manual count if there is one, and otherwise the file's."""
     return replicas_of(spec.mode) if manual is None else manual.replicas

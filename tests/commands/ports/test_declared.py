@@ -1,0 +1,37 @@
+"""Which ports the files give to the project's services, and which of them are optional."""
+
+import attrs
+import pytest
+
+from swarmtui.commands.loading.loaded_project import BorrowedFiles, ChosenPorts, LoadedProject
+from swarmtui.commands.ports.declared import current_ports, read_declared_ports
+from swarmtui.objects.moved_ports.table import MovedPort, PortTable
+from swarmtui.objects.own_ports import DeclaredPort
+from swarmtui.objects.specs import EndpointSpec, PortConfig, ReplicatedMode, ServiceSpec
+from swarmtui.project.cluster_file import nodes_only_file
+
+DB = ServiceSpec("db", endpoint_spec=EndpointSpec((PortConfig(20000),)))
+AT_ZERO = attrs.evolve(DB, mode=ReplicatedMode(0))
+MOVED = PortTable(changes=(MovedPort("db", 5432, 20000), MovedPort("db", 53, 20001, "udp")))
+
+
+@pytest.mark.parametrize(
+    ("spec", "inactive", "is_selected", "optional_numbers"),
+    [(DB, (), False, []), (DB, ("db",), False, [20000]), (DB, ("db",), True, []), (AT_ZERO, (), False, [20000, 5432])],
+)
+def test_a_port_is_optional_if_its_service_is_not_meant_to_run(tmp_path, spec, inactive, is_selected, optional_numbers):
+    selected = {"db": spec} if is_selected else {}
+    file = attrs.evolve(nodes_only_file("shop", managers=1, workers=0), services=selected, disabled_services=inactive)
+    project = LoadedProject(tmp_path, BorrowedFiles(file, ()), ports=ChosenPorts(MOVED, {"db": spec}))
+    expected = [DeclaredPort(number, "db", number in optional_numbers) for number in (20000, 5432)]
+    assert read_declared_ports(project) == expected
+
+
+def test_an_inactive_service_does_not_hide_another_with_the_same_port():
+    ports = current_ports([DB, attrs.evolve(DB, name="other")], optional_names=["other"])
+    assert ports == [DeclaredPort(20000, "db"), DeclaredPort(20000, "other", is_optional=True)]
+
+
+def test_a_port_that_the_process_binds_itself_is_declared_too():
+    web = ServiceSpec("web", endpoint_spec=EndpointSpec((PortConfig(8080, target_port=8000),)))
+    assert current_ports([web], optional_names=[]) == [DeclaredPort(8080, "web"), DeclaredPort(8000, "web")]
