@@ -18,6 +18,6 @@ class OwnPort:
 
     port: int
     service: str
-    # The tasks of `up --no-deps` may call another checkout at this port, unless this cluster serves it at a new number.
-    # Then that option may only mean updating one service (`host.network.guard.is_meant`).
+    # Whether this is the old number of a service that the cluster has at a new one. The tasks of `up --no-deps` are
+    # refused only at such a port, where that option may just mean updating one service.
     is_served: bool = False

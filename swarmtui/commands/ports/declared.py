@@ -13,13 +13,17 @@ from swarmtui.objects.specs import ServiceSpec
 
 
 def read_declared_ports(project: LoadedProject) -> list[DeclaredPort]:
-    """Return the ports of all services, also of those that the command does not select."""
+    """Return the ports of all services, also of those that the command does not select.
+
+    For a service that the cluster has deployed, the store decides on the guard. For any other, as when no cluster runs,
+    only `is_optional` does. So a port is optional if its service would get no tasks.
+    """
     specs = all_services(project)
     manual_counts = read_manual_counts(project.directory)
     at_zero = {spec.name for spec in specs if last_known_replicas(spec, manual_counts.get(spec.name)) == 0}
     with_inactive_profile = set(project.file.disabled_services if project.file is not None else ())
-    inactive = with_inactive_profile.difference(project.services)  # naming a service activates it
-    ports = current_ports(specs, optional_names=at_zero | inactive)
+    disabled = with_inactive_profile.difference(project.services)  # naming a service activates it
+    ports = current_ports(specs, optional_names=at_zero | disabled)
     if project.ports is not None:
         # --free-ports asks to stay apart from other checkouts, so an inactive profile makes no old port optional.
         ports += old_ports(project.ports.table, optional_names=at_zero)

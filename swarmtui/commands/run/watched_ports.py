@@ -1,4 +1,4 @@
-"""Chooses the ports at which the program of `run` may reach the wrong server, by the same rule as for tasks."""
+"""Chooses the ports at which the program of `run` may reach the wrong server: all that would be guarded for a task."""
 
 from collections.abc import Mapping
 

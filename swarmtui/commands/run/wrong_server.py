@@ -1,8 +1,8 @@
 """Warns if the program of `run` connects to a port of one of the project's services, and reaches another server.
 
-That program is no task, and its cluster may not be running. So the command itself does what `host.ports.wrong_server`
-does for tasks, unless the program is a container or `--no-deps` is given. On Linux, another checkout's cluster that
-forwards such a port also refuses the program.
+That program is no task, and its cluster may not be running. So the command itself follows its connections, unless the
+program is a container or `--no-deps` is given. On Linux, another checkout's cluster that forwards such a port also
+refuses the program.
 """
 
 import os
