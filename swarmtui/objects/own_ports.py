@@ -18,6 +18,6 @@ class OwnPort:
 
     port: int
     service: str
-    # Whether this is the old number of a service that the cluster has at a new one. The tasks of `up --no-deps` are
-    # refused only at such a port, where that option may just mean updating one service.
+    # Whether the port has moved, and the cluster serves it at the new number. `up --no-deps web` normally lets web use
+    # another server, but not at such a port: there the user probably only means to update web.
     is_served: bool = False

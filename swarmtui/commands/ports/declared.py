@@ -15,8 +15,8 @@ from swarmtui.objects.specs import ServiceSpec
 def read_declared_ports(project: LoadedProject) -> list[DeclaredPort]:
     """Return the ports of all services, also of those that the command does not select.
 
-    For a service that the cluster has deployed, the store decides on the guard. For any other, as when no cluster runs,
-    only `is_optional` does. So a port is optional if its service would get no tasks.
+    A port is optional if its service has 0 replicas or an inactive profile. It is then guarded only while the running
+    cluster has that service with replicas. A service that is merely not selected is not optional.
     """
     specs = all_services(project)
     manual_counts = read_manual_counts(project.directory)
@@ -34,7 +34,9 @@ def current_ports(specs: Iterable[ServiceSpec], optional_names: Collection[str])
     """Return the published ports (the new numbers under --free-ports), and those that a program binds itself."""
     ports = []
     for spec in specs:
-        numbers = declared_ports([spec]) | fixed_ports([spec])
+        published = declared_ports([spec]).keys()
+        bound_by_program = fixed_ports([spec]).keys()
+        numbers = sorted(published | bound_by_program)
         ports += [DeclaredPort(number, spec.name, is_optional=spec.name in optional_names) for number in numbers]
     return ports
 

@@ -23,7 +23,7 @@ def choose_guarded_ports(
     `also_at_zero` names the services that have 0 replicas although `stored` does not show it.
     """
     given_up = {service.name for service in stored if is_given_up(service)}.union(also_at_zero)
-    deployed = {service.name for service in stored if not service.left_out}  # running, or stopped by `stop`
+    deployed = {service.name for service in stored if not service.left_out}  # all but those that `up` keeps stopped
     deployed_numbers = {port.number for port in declared if port.service in deployed}
     moved_numbers = {change.old for change in table.tcp_changes}
     guarded = []

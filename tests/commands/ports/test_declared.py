@@ -34,4 +34,4 @@ def test_an_inactive_service_does_not_hide_another_with_the_same_port():
 
 def test_a_port_that_the_process_binds_itself_is_declared_too():
     web = ServiceSpec("web", endpoint_spec=EndpointSpec((PortConfig(8080, target_port=8000),)))
-    assert current_ports([web], optional_names=[]) == [DeclaredPort(8080, "web"), DeclaredPort(8000, "web")]
+    assert current_ports([web], optional_names=[]) == [DeclaredPort(8000, "web"), DeclaredPort(8080, "web")]

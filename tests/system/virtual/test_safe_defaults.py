@@ -314,3 +314,23 @@ async def test_a_scale_to_zero_that_was_never_written_lifts_no_guard(world: Worl
     monkeypatch.setattr(carry_out._Writer, "_write_services", fail)
     await world.must_fail("up -d --scale db=0")
     assert await guarded_ports(world) == [5432]
+
+
+@simulated
+async def test_a_service_that_other_files_lack_stays_guarded_while_it_runs(world: World) -> None:
+    compose(world, db={"ports": ["5432:auto"]}, web={})
+    compose(world, "tools.yaml", tool={"ports": ["8025:auto"]})
+    await world.must("up -d")
+    await world.must("-f tools.yaml up -d")
+    assert await guarded_ports(world) == [5432, 8025]
+    await world.must("service rm db")
+    assert await guarded_ports(world) == [8025]
+
+
+@simulated
+async def test_a_port_that_the_file_has_dropped_is_no_longer_guarded(world: World) -> None:
+    compose(world, db={"ports": ["5432:auto"]}, web={})
+    await world.must("up -d")
+    compose(world, db={}, web={})
+    await world.must("up -d")
+    assert await guarded_ports(world) == []
