@@ -18,6 +18,6 @@ class OwnPort:
 
     port: int
     service: str
-    # Whether the port has moved, and the cluster serves it at the new number. `up --no-deps web` normally lets web use
-    # another server, but not at such a port: there the user probably only means to update web.
+    # True for the old number of a moved port whose service is deployed. `host.network.guard.is_meant` then refuses even
+    # a task of `up --no-deps`, since that command probably only means to update one service.
     is_served: bool = False

@@ -21,7 +21,7 @@ from swarmtui.commands.ports.evidence.taken_ports import (
     judge_unmovable_port,
 )
 from swarmtui.commands.ports.guarded import refuses_our_tasks
-from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
+from swarmtui.commands.ports.moved.choose import fixed_ports, reachable_ports
 from swarmtui.commands.ports.moved.missing_addresses import find_callers_without_address
 from swarmtui.commands.ports.problems import PortProblem, join_problems, missing_env_file
 from swarmtui.commands.ports.start import Start
@@ -149,7 +149,7 @@ async def _callers_of_old_ports(context: Context, start: Start) -> list[Evidence
 async def _default_ports_of_other_checkouts(context: Context, start: Start) -> list[Evidence]:
     """Probe the usual ports of servers, such as 5432, that the file does not mention."""
     services = _all_by_name(start)
-    mentioned_ports = {*declared_ports(services.values()), *start.old_ports()}
+    mentioned_ports = {*reachable_ports(services.values()), *start.old_ports()}
     holders = await find_checkout_holders(context, start.project, set(USUAL_PORTS.values()) - mentioned_ports)
     return judge_default_ports(start, holders, services)
 
@@ -158,7 +158,7 @@ async def _ports_of_other_checkouts(context: Context, start: Start) -> list[Evid
     """Probe the ports of the file."""
     assert start.project.file is not None
     disabled = start.project.file.disabled_services
-    ports = declared_ports(spec for spec in all_services(start.project) if spec.name not in disabled)
+    ports = reachable_ports(spec for spec in all_services(start.project) if spec.name not in disabled)
     holders = await find_checkout_holders(context, start.project, ports)
     return judge_declared_ports(start, holders, ports, missing_env_file(context, start.project))
 

@@ -6,7 +6,7 @@ from msgspec import Struct
 
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
+from swarmtui.commands.ports.moved.choose import fixed_ports, reachable_ports
 from swarmtui.commands.ports.taken.by_cluster import free_ports_advice
 from swarmtui.objects.moved_ports.table import MovedPort
 from swarmtui.objects.port_waits import called_dependencies, index_by_name
@@ -69,6 +69,6 @@ class Start(Struct, frozen=True, kw_only=True):
         specs = [spec for spec in self.services.values() if spec.task_template.container_spec.network_mode != "host"]
         if not self.has_new_numbers:
             fixed = fixed_ports(specs)
-            return {port: name for port, name in declared_ports(specs).items() if port not in fixed}
+            return {port: name for port, name in reachable_ports(specs).items() if port not in fixed}
         names = {spec.name for spec in specs}
         return {change.old: change.service for change in self.tcp_changes if change.service in names}

@@ -21,7 +21,7 @@ from swarmtui.commands.loading.cluster_files import Choice, read_project_files, 
 from swarmtui.commands.loading.inherited import without_hidden_variables
 from swarmtui.commands.loading.loaded_project import BorrowedFiles, LoadedProject
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.moved.choose import choose_table, declared_ports, fixed_ports
+from swarmtui.commands.ports.moved.choose import choose_table, fixed_ports, reachable_ports
 from swarmtui.commands.ports.moved.reservations import Reservations
 from swarmtui.commands.ports.ranges import refuse_port_conflicts
 from swarmtui.commands.query.views import fetch
@@ -81,7 +81,7 @@ def read_isolated_project(context: Context, request: StartRequest) -> IsolatedPr
     resolved = resolve_project(context, selection, request.profiles, is_standalone=True)
     choice = Choice(services=request.services, with_manual_jobs=True)
     file = read_project_files(resolved, choice, cluster_name_for(project.name), request.managers, request.workers)
-    unstarted_ports = declared_ports(read_unselected_services(resolved, file))
+    unstarted_ports = reachable_ports(read_unselected_services(resolved, file))
     file = isolate_project(with_idle_manual_jobs(file, request.allow_volumes), project, request.allow_volumes)
     refuse_port_conflicts(file.services)
     return IsolatedProject(file, paths, unstarted_ports)

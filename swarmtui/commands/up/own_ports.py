@@ -2,16 +2,11 @@
 
 from collections.abc import Iterable
 
-import attrs
-
 from swarmtui.client.routing.host import COMMAND_TIMEOUT_S
 from swarmtui.commands.apply.steps import Action, ServiceDecision
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
 from swarmtui.commands.ports.declared import read_declared_ports
-from swarmtui.datadir.markers.own_ports import read_own_ports
-from swarmtui.objects.own_ports import DeclaredPort
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import replicas_of
 from swarmtui.wire.host_calls import DeclarePorts
@@ -23,16 +18,8 @@ async def declare_own_ports(
     """Call this before the `decisions` are written, so that the host knows the ports when the tasks start."""
     if not isinstance(project.source, SelectedFiles):  # a test's cluster, the demo, or one without a file
         return
-    ports = (*read_declared_ports(project), *_ports_of_other_files(project))
-    call = DeclarePorts(ports, tuple(planned_without_replicas(stored, decisions)))
+    call = DeclarePorts(tuple(read_declared_ports(project)), tuple(planned_without_replicas(stored, decisions)))
     await context.cluster.host.ask(call, COMMAND_TIMEOUT_S)
-
-
-def _ports_of_other_files(project: LoadedProject) -> list[DeclaredPort]:
-    """`up -f tools.yaml` leaves the services of an earlier `up` running. Their ports stay guarded while they run."""
-    names_in_files = {spec.name for spec in all_services(project)}
-    earlier = read_own_ports(project.directory).declared
-    return [attrs.evolve(port, is_optional=True) for port in earlier if port.service not in names_in_files]
 
 
 def planned_without_replicas(stored: Iterable[Service], decisions: Iterable[ServiceDecision]) -> list[str]:

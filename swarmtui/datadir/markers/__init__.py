@@ -16,7 +16,7 @@ exited           exited                a foreground up        host, agents, ps, 
 kept_containers  keep-containers       up, run                host, agents            at down
 filled_volumes   filled-volumes/KEY    agents                 agents, up              at its next container
 moved_ports      moved-ports.json      up, run                host, agents, commands  never
-own_ports        own-ports.json        the host               every cluster's host    at each change
+own_ports        own-ports.json        the host               all hosts, up, run      at each change
 manual_counts    manual-counts.json    the host               up, run                 at each change
 value_files      value-files/SERVICE   up, deploy, a restart  a restart, deploy       never
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops

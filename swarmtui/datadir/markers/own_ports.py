@@ -1,6 +1,6 @@
 """Lists the ports that the project's file gives to its own services, so that other clusters refuse its tasks there.
 
-The host writes it (`host.ports.own_ports`). The hosts of other clusters read it (`host.network.guard`).
+The host writes it (`host.ports.own_ports`). The hosts of other clusters read `ports` (`host.network.guard`).
 """
 
 from pathlib import Path
@@ -16,7 +16,7 @@ FILE_NAME = "own-ports.json"
 @attrs.frozen
 class OwnPorts:
     ports: tuple[OwnPort, ...] = ()  # those that are guarded now
-    declared: tuple[DeclaredPort, ...] = ()  # all that the latest `up` has declared, for the next host
+    declared: tuple[DeclaredPort, ...] = ()  # all that the latest `up` has declared, for the next host or command
     scaled_to_zero: tuple[str, ...] = ()  # only 0.20.0 has written it; `manual_counts` replaces it
 
     def find(self, port: int) -> OwnPort | None:

@@ -5,6 +5,7 @@ import pytest
 
 from swarmtui.commands.loading.loaded_project import BorrowedFiles, ChosenPorts, LoadedProject
 from swarmtui.commands.ports.declared import current_ports, read_declared_ports
+from swarmtui.datadir.markers.own_ports import OwnPorts, own_ports_marker
 from swarmtui.objects.moved_ports.table import MovedPort, PortTable
 from swarmtui.objects.own_ports import DeclaredPort
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ReplicatedMode, ServiceSpec
@@ -28,10 +29,19 @@ def test_a_port_is_optional_if_its_service_is_not_meant_to_run(tmp_path, spec, i
 
 
 def test_an_inactive_service_does_not_hide_another_with_the_same_port():
-    ports = current_ports([DB, attrs.evolve(DB, name="other")], optional_names=["other"])
+    ports = current_ports([DB, attrs.evolve(DB, name="other")], required_names=["db"])
     assert ports == [DeclaredPort(20000, "db"), DeclaredPort(20000, "other", is_optional=True)]
 
 
 def test_a_port_that_the_process_binds_itself_is_declared_too():
     web = ServiceSpec("web", endpoint_spec=EndpointSpec((PortConfig(8080, target_port=8000),)))
-    assert current_ports([web], optional_names=[]) == [DeclaredPort(8000, "web"), DeclaredPort(8080, "web")]
+    assert current_ports([web], required_names=["web"]) == [DeclaredPort(8000, "web"), DeclaredPort(8080, "web")]
+
+
+def test_the_ports_of_a_service_that_the_files_lack_are_optional_and_listed_once(tmp_path):
+    file = nodes_only_file("shop", managers=1, workers=0)
+    project = LoadedProject(tmp_path, BorrowedFiles(file, ()), ports=ChosenPorts(MOVED, {}))
+    project.directory.mkdir()
+    own_ports_marker(project.directory).write(OwnPorts(declared=(DeclaredPort(20000, "db"), DeclaredPort(5432, "db"))))
+    expected = [DeclaredPort(number, "db", is_optional=True) for number in (5432, 20000)]
+    assert read_declared_ports(project) == expected

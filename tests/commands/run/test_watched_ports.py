@@ -43,7 +43,9 @@ def test_an_old_port_is_watched_unless_its_service_was_scaled_to_zero(tmp_path, 
 def test_an_old_port_that_two_services_share_is_the_active_ones(tmp_path, names, replicas, expected):
     file = attrs.evolve(nodes_only_file("shop", managers=1, workers=0), disabled_services=("unused",))
     table = PortTable(changes=tuple(MovedPort(name, 5432, 20000) for name in names))
-    project = LoadedProject(tmp_path, BorrowedFiles(file, ()), ports=ChosenPorts(table, {}))
+    project = LoadedProject(
+        tmp_path, BorrowedFiles(file, ()), ports=ChosenPorts(table, {name: ServiceSpec(name) for name in names})
+    )
     db = Service(id="db", spec=attrs.evolve(DB, mode=ReplicatedMode(replicas)))
     assert list(ports_to_watch(project, {"db": db})) == expected
 
@@ -51,6 +53,8 @@ def test_an_old_port_that_two_services_share_is_the_active_ones(tmp_path, names,
 @pytest.mark.parametrize("names", [("db", "old"), ("old", "db")])
 def test_a_stopped_service_does_not_free_the_port_of_a_running_one(tmp_path, names):
     table = PortTable(changes=tuple(MovedPort(name, 5432, 20000) for name in names))
-    project = attrs.evolve(with_inactive_db(tmp_path, table), ports=ChosenPorts(table, {}))
+    project = attrs.evolve(
+        with_inactive_db(tmp_path, table), ports=ChosenPorts(table, {name: ServiceSpec(name) for name in names})
+    )
     old = Service(id="old", spec=attrs.evolve(DB, name="old"), run_state=RunState.STOPPED, stopped_by_name=True)
     assert list(ports_to_watch(project, {"db": RUNNING, "old": old})) == [5432]

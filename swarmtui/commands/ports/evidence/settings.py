@@ -15,7 +15,7 @@ from collections.abc import Mapping
 
 from swarmtui.commands.ports.evidence.record import Evidence
 from swarmtui.commands.ports.evidence.remedies import advise_move, auto_port_edit, published_port_in_file
-from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
+from swarmtui.commands.ports.moved.choose import fixed_ports, reachable_ports
 from swarmtui.commands.ports.problems import PortProblem
 from swarmtui.commands.ports.start import Start
 from swarmtui.commands.ports.taken.other_checkouts import SharedPort
@@ -50,7 +50,7 @@ def _server_meant_by(start: Start, shared: SharedPort, services: Mapping[str, Se
 def _published_ports(start: Start, spec: ServiceSpec) -> list[int]:
     """Return the numbers that the file publishes. After a move the spec has the new ones, so use the old ones."""
     old_by_new = {change.new: change.old for change in start.tcp_changes}
-    return [old_by_new.get(port, port) for port in declared_ports([spec])]
+    return [old_by_new.get(port, port) for port in reachable_ports([spec])]
 
 
 def _edit_before_move(start: Start, shared: SharedPort, server: ServiceSpec) -> str:

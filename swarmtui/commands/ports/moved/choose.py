@@ -100,7 +100,7 @@ def fixed_ports(services: Iterable[ServiceSpec], *, free_ports: bool = True) -> 
     return fixed
 
 
-def declared_ports(services: Iterable[ServiceSpec]) -> dict[int, str]:
+def reachable_ports(services: Iterable[ServiceSpec]) -> dict[int, str]:
     """Return the TCP ports at which the services are reached, each with its service's name."""
     declared: dict[int, str] = {}
     for spec in services:

@@ -16,7 +16,7 @@ from swarmtui.commands.loading.cluster_files import read_unselected_services
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import ChosenPorts, LoadedProject, SelectedFiles
 from swarmtui.commands.ports.moved.apply import with_moved_ports
-from swarmtui.commands.ports.moved.choose import choose_table, declared_ports, fixed_ports, movable_ports
+from swarmtui.commands.ports.moved.choose import choose_table, fixed_ports, movable_ports, reachable_ports
 from swarmtui.commands.ports.moved.reservations import Reservations, is_unused
 from swarmtui.datadir.markers.moved_ports import has_port_table, read_port_table
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
@@ -43,7 +43,7 @@ def with_free_ports(
         problem = "the cluster is running with the file's ports, and its tasks would keep the old addresses"
         raise CommandFailed(f"{problem}; to give it free ports, first run: swarmtui down")
 
-    reservations.avoid({*declared_ports(services), *fixed_ports(services)})
+    reservations.avoid({*reachable_ports(services), *fixed_ports(services)})
     reservations.avoid({*numbers for numbers in earlier.numbers.values()})
     kept_numbers = {key: numbers for key, numbers in earlier.numbers.items() if key not in lost_keys}
     table = choose_table(services, reservations.reserve_range, kept_numbers)

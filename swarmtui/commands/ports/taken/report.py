@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Iterator
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.loaded_project import LoadedProject
-from swarmtui.commands.ports.moved.choose import declared_ports
+from swarmtui.commands.ports.moved.choose import reachable_ports
 from swarmtui.commands.ports.taken.by_cluster import (
     find_other_cluster,
     find_taken_by_clusters,
@@ -62,7 +62,7 @@ async def taken_port_advice(context: Context, project: LoadedProject, services: 
         for taken in await find_taken_by_clusters(context, [spec], project.directory):
             advice = other_cluster_advice(taken, spec, is_running=is_running)
             return f"to run beside {taken.holder}, {advice}"
-    for port in declared_ports(spec for spec in services if slot_ports(spec)):
+    for port in reachable_ports(spec for spec in services if slot_ports(spec)):
         if holder := await find_other_cluster(context, port, project.directory):
             return f"to run beside {holder}, {free_ports_advice(is_running=is_running)}"
     return None
