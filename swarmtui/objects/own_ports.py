@@ -18,6 +18,6 @@ class OwnPort:
 
     port: int
     service: str
-    # True for the old number of a moved port whose service is deployed. `host.network.guard.is_meant` then refuses even
-    # a task of `up --no-deps`, since that command probably only means to update one service.
+    # The tasks of `up --no-deps` normally pass the guard. They do not if this is True: the service is deployed and has
+    # moved from this port, so that command probably only updates one service.
     is_served: bool = False

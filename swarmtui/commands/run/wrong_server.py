@@ -2,7 +2,7 @@
 
 That program is no task, and its cluster may not be running. So the command itself follows its connections, unless the
 program is a container or `--no-deps` is given. On Linux, another checkout's cluster that forwards such a port also
-refuses the program.
+refuses the program. On macOS, only the old numbers of moved ports are followed.
 """
 
 import os
@@ -21,15 +21,15 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 async def warning_of_wrong_servers(
     context: Context, project: LoadedProject, service: str, watched_ports: Mapping[int, WatchedPort]
 ) -> AsyncIterator[None]:
-    """Have other clusters refuse the programs of the block at these ports, and warn once of each that they call."""
+    """Warn once of each of these ports at which the block's program reaches another server."""
     if not watched_ports:
         yield
         return
-    with closing(PortWatcher(run_watcher_name(os.getpid()), project.directory)) as watcher:
-        watcher.watch(watched_ports)
-        watch = ConnectionWatch(context, project, service, watched_ports, watcher)
+    with closing(PortWatcher(run_watcher_name(os.getpid()), project.directory)) as refusals:
+        refusals.watch(watched_ports)  # other clusters now refuse the program there, and tell us when they do
+        connections = ConnectionWatch(context, project, service, watched_ports, refusals)
         async with open_unwrapping_nursery() as nursery:
-            nursery.start_soon(watch.run)
+            nursery.start_soon(connections.run)
             yield
             nursery.cancel_scope.cancel()
-        watch.warn_of_told_callers()
+        connections.warn_of_told_callers()  # the refusals since the last scan

@@ -4,7 +4,7 @@ import attrs
 import pytest
 
 from swarmtui.commands.loading.loaded_project import BorrowedFiles, ChosenPorts, LoadedProject
-from swarmtui.commands.ports.declared import current_ports, read_declared_ports
+from swarmtui.commands.ports.declared import ports_of_service, read_declared_ports
 from swarmtui.datadir.markers.own_ports import OwnPorts, own_ports_marker
 from swarmtui.objects.moved_ports.table import MovedPort, PortTable
 from swarmtui.objects.own_ports import DeclaredPort
@@ -28,14 +28,10 @@ def test_a_port_is_optional_if_its_service_is_not_meant_to_run(tmp_path, spec, i
     assert read_declared_ports(project) == expected
 
 
-def test_an_inactive_service_does_not_hide_another_with_the_same_port():
-    ports = current_ports([DB, attrs.evolve(DB, name="other")], required_names=["db"])
-    assert ports == [DeclaredPort(20000, "db"), DeclaredPort(20000, "other", is_optional=True)]
-
-
 def test_a_port_that_the_process_binds_itself_is_declared_too():
     web = ServiceSpec("web", endpoint_spec=EndpointSpec((PortConfig(8080, target_port=8000),)))
-    assert current_ports([web], required_names=["web"]) == [DeclaredPort(8000, "web"), DeclaredPort(8080, "web")]
+    ports = ports_of_service(web, MOVED, is_at_zero=False, is_inactive=False)
+    assert ports == [DeclaredPort(8000, "web"), DeclaredPort(8080, "web")]
 
 
 def test_the_ports_of_a_service_that_the_files_lack_are_optional_and_listed_once(tmp_path):
@@ -43,5 +39,21 @@ def test_the_ports_of_a_service_that_the_files_lack_are_optional_and_listed_once
     project = LoadedProject(tmp_path, BorrowedFiles(file, ()), ports=ChosenPorts(MOVED, {}))
     project.directory.mkdir()
     own_ports_marker(project.directory).write(OwnPorts(declared=(DeclaredPort(20000, "db"), DeclaredPort(5432, "db"))))
-    expected = [DeclaredPort(number, "db", is_optional=True) for number in (5432, 20000)]
+    expected = [DeclaredPort(number, "db", is_optional=True) for number in (20000, 5432)]
     assert read_declared_ports(project) == expected
+
+
+def test_a_port_that_the_files_give_to_another_service_is_not_kept_for_its_last_one(tmp_path):
+    file = attrs.evolve(nodes_only_file("shop", managers=1, workers=0), services={"db": DB})
+    project = LoadedProject(tmp_path, BorrowedFiles(file, ()))
+    project.directory.mkdir()
+    own_ports_marker(project.directory).write(OwnPorts(declared=(DeclaredPort(20000, "renamed"),)))
+    assert read_declared_ports(project) == [DeclaredPort(20000, "db")]
+
+
+def test_an_unselected_service_that_cannot_be_read_keeps_its_ports_as_they_were(tmp_path):
+    file = attrs.evolve(nodes_only_file("shop", managers=1, workers=0), inactive_services=("db",))
+    project = LoadedProject(tmp_path, BorrowedFiles(file, ()))
+    project.directory.mkdir()
+    own_ports_marker(project.directory).write(OwnPorts(declared=(DeclaredPort(5432, "db"),)))
+    assert read_declared_ports(project) == [DeclaredPort(5432, "db")]
