@@ -10,14 +10,3 @@ class DeclaredPort:
     number: int  # a moved port is declared twice, with its old number and its new one
     service: str
     is_optional: bool = False  # whether the project may do without the service, so that it is guarded only if deployed
-
-
-@attrs.frozen
-class OwnPort:
-    """A port that is guarded."""
-
-    port: int
-    service: str
-    # The tasks of `up --no-deps` normally pass the guard. They do not if this is True: the service is deployed and has
-    # moved from this port, so that command probably only updates one service.
-    is_served: bool = False

@@ -4,10 +4,9 @@ The ports of a service that is not meant to run are declared too, as *optional*.
 is deployed with replicas, so that `scale db=1` or `start db` needs no further `up`.
 """
 
-from collections.abc import Collection
-
 from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.commands.ports.earlier_declared import keep_earlier_ports
 from swarmtui.commands.ports.moved.choose import fixed_ports, reachable_ports
 from swarmtui.commands.ports.zero_replicas import last_known_replicas
 from swarmtui.datadir.markers.manual_counts import read_manual_counts
@@ -25,40 +24,32 @@ def read_declared_ports(project: LoadedProject) -> list[DeclaredPort]:
     ports = []
     for spec in specs:
         is_at_zero = last_known_replicas(spec, manual_counts.get(spec.name)) == 0
-        is_inactive = _has_inactive_profile(spec.name, project)
-        ports += ports_of_service(spec, table, is_at_zero=is_at_zero, is_inactive=is_inactive)
-    return ports + _ports_of_unread_services(project, specs, ports)
+        is_disabled = _is_disabled(spec.name, project)
+        ports += ports_of_service(spec, table, is_at_zero=is_at_zero, is_disabled=is_disabled)
+
+    known_names = {spec.name for spec in specs}
+    earlier = read_own_ports(project.directory).declared
+    unreadable_names = _unselected_names(project) - known_names  # `all_services` has left them out
+    return ports + keep_earlier_ports(
+        earlier, current=ports, known_names=known_names, unreadable_names=unreadable_names
+    )
 
 
-def ports_of_service(spec: ServiceSpec, table: PortTable, *, is_at_zero: bool, is_inactive: bool) -> list[DeclaredPort]:
+def ports_of_service(spec: ServiceSpec, table: PortTable, *, is_at_zero: bool, is_disabled: bool) -> list[DeclaredPort]:
     """Return the ports at which the service is reached or listens now, and its old ones."""
     numbers = sorted({*reachable_ports([spec]), *fixed_ports([spec])})
-    current = [DeclaredPort(number, spec.name, is_optional=is_at_zero or is_inactive) for number in numbers]
-    # A program may still have an old number in its code. --free-ports asks to stay apart from other checkouts, so an
-    # inactive profile does not make that number optional.
+    current = [DeclaredPort(number, spec.name, is_optional=is_at_zero or is_disabled) for number in numbers]
+    # A program may still have an old number in its code. --free-ports asks to stay apart from other checkouts, so a
+    # disabled profile does not make that number optional.
     old_numbers = [change.old for change in table.tcp_changes if change.service == spec.name]
     old = [DeclaredPort(number, spec.name, is_optional=is_at_zero) for number in old_numbers]
     return current + old
 
 
-def _has_inactive_profile(name: str, project: LoadedProject) -> bool:
-    """A service that the command names counts as active, whatever its profile."""
+def _is_disabled(name: str, project: LoadedProject) -> bool:
+    """Whether the service's profile is off. Naming the service in the command enables it."""
     return project.file is not None and name in project.file.disabled_services and name not in project.services
 
 
-def _ports_of_unread_services(
-    project: LoadedProject, read_specs: Collection[ServiceSpec], read_ports: Collection[DeclaredPort]
-) -> list[DeclaredPort]:
-    """Return what an earlier `up` has declared for other services, except the ports that have a new owner."""
-    read_names = {spec.name for spec in read_specs}
-    read_numbers = {port.number for port in read_ports}
-    unselected_names = project.file.inactive_services if project.file is not None else ()
-    kept = []
-    for port in read_own_ports(project.directory).declared:
-        if port.service in read_names or port.number in read_numbers:
-            continue
-        if port.service in unselected_names:  # the files have it, but it cannot be read now
-            kept.append(port)
-        else:  # the files lack it, but it may still run, as after `up -f tools.yaml`
-            kept.append(DeclaredPort(port.number, port.service, is_optional=True))
-    return kept
+def _unselected_names(project: LoadedProject) -> set[str]:
+    return set(project.file.inactive_services) if project.file is not None else set()

@@ -1,6 +1,6 @@
 """Finds the services that the user of `up` or `run` wants to have no replicas. The cluster need not be running.
 
-No start is refused for the port of such a service, because the user may want another server in its place.
+`refusals` drops its evidence about such a service's port, because the user may want another server in its place.
 """
 
 from swarmtui.commands.loading.all_services import all_services
@@ -32,7 +32,7 @@ def wanted_replicas(
         return scale[spec.name]
     if manual is None or not is_selected:  # only a selected service is reset or gets an edited count
         return last_known_replicas(spec, manual)
-    # As in `apply.plan`, a manual count ends with `--reset`, or if the count that it replaced has been edited.
+    # As in `apply.plan`, a manual count ends with `--reset`, or if the file's count is not the one it replaced.
     in_file_now = replicas_of(spec.mode)
     is_edited = manual.in_file is not None and manual.in_file != in_file_now  # 0.20.0 did not record `in_file`
     return in_file_now if is_edited or spec.name in options.reset else manual.replicas

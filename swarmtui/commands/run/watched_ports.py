@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping
 
+from msgspec.structs import replace
+
 from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.ports.declared import read_declared_ports
@@ -16,10 +18,5 @@ def ports_to_watch(project: LoadedProject, stored: Mapping[str, Service]) -> dic
     """`stored` are the running cluster's services by name. It is empty if no cluster runs."""
     table = project.ports.table if project.ports is not None else NO_MOVED_PORTS  # of --free-ports
     guarded = choose_guarded_ports(read_declared_ports(project), stored.values(), table)
-    # The warning names the port's new number, or advises a move if one is possible.
-    new_numbers = {change.old: change.new for change in table.tcp_changes}
-    unmovable = fixed_ports(all_services(project))
-    return {
-        own.port: WatchedPort(own.service, new_numbers.get(own.port, 0), can_move=own.port not in unmovable)
-        for own in guarded
-    }
+    unmovable = fixed_ports(all_services(project))  # the warning advises no --free-ports for these
+    return {number: replace(port, can_move=number not in unmovable) for number, port in guarded.items()}

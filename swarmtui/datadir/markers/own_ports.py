@@ -8,9 +8,18 @@ from pathlib import Path
 import attrs
 
 from swarmtui.datadir.markers.marker import Marker, record_marker
-from swarmtui.objects.own_ports import DeclaredPort, OwnPort
+from swarmtui.objects.own_ports import DeclaredPort
 
 FILE_NAME = "own-ports.json"
+
+
+@attrs.frozen
+class OwnPort:
+    """A guarded port."""
+
+    port: int
+    service: str
+    is_served: bool = False  # whether the port has moved, and the cluster serves it at its new number
 
 
 @attrs.frozen

@@ -6,9 +6,9 @@ programs out of the first one's database (`host.network.guard`), unless the user
 
 from collections.abc import Collection
 
-from swarmtui.health.ports.watched import is_given_up
+from swarmtui.health.ports.watched import WatchedPort, is_given_up
 from swarmtui.objects.moved_ports.table import PortTable
-from swarmtui.objects.own_ports import DeclaredPort, OwnPort
+from swarmtui.objects.own_ports import DeclaredPort
 from swarmtui.objects.records import Service
 
 
@@ -17,23 +17,24 @@ def choose_guarded_ports(
     stored: Collection[Service],
     table: PortTable,
     also_at_zero: Collection[str] = (),
-) -> list[OwnPort]:
-    """Return the ports at which the user expects the project's own server.
+) -> dict[int, WatchedPort]:
+    """Return the ports at which the user expects the project's own server, by their numbers.
 
     `also_at_zero` names the services that have 0 replicas although `stored` does not show it.
     """
     given_up = {service.name for service in stored if is_given_up(service)}.union(also_at_zero)
     deployed = {service.name for service in stored if not service.left_out}  # all but those that `up` keeps stopped
     deployed_numbers = {port.number for port in declared if port.service in deployed}
-    moved_numbers = {change.old for change in table.tcp_changes}
-    guarded = []
+    new_numbers = {change.old: change.new for change in table.tcp_changes}
+    guarded = {}
     for port in declared:
         if port.service in given_up:
             continue  # After `stop db`, or with 0 replicas, the user may want another server.
+        new_number = new_numbers.get(port.number, 0)
         if port.service in deployed:
-            guarded.append(OwnPort(port.number, port.service, is_served=port.number in moved_numbers))
+            guarded[port.number] = WatchedPort(port.service, new_number, is_served=new_number != 0)
         elif port.number in deployed_numbers:
             continue  # Two services share this port, such as the `db` of two profiles. The deployed one decides.
         elif not port.is_optional:  # as after `up web`, which has not started db
-            guarded.append(OwnPort(port.number, port.service))
+            guarded[port.number] = WatchedPort(port.service, new_number)
     return guarded

@@ -22,7 +22,7 @@ from msgspec import Struct
 
 from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.datadir.markers.given.file import read_given
-from swarmtui.datadir.markers.own_ports import read_own_ports
+from swarmtui.datadir.markers.own_ports import OwnPort, read_own_ports
 from swarmtui.datadir.old_port_uses import record_use
 from swarmtui.datadir.port_watchers import (
     ToldCaller,
@@ -43,7 +43,6 @@ from swarmtui.host.network.callers import RECENT_MAX
 from swarmtui.host.network.containers import LIST_TIMEOUT_S
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import PortNotice
-from swarmtui.objects.own_ports import OwnPort
 from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
 from swarmtui.platforms.containers import container_of_process
 from swarmtui.platforms.processes import pid_and_ancestors, read_process, read_variable

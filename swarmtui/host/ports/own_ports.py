@@ -4,16 +4,17 @@
 whichever client changes them.
 """
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import partial
 from pathlib import Path
 
 import attrs
 
-from swarmtui.datadir.markers.own_ports import own_ports_marker, read_own_ports
+from swarmtui.datadir.markers.own_ports import OwnPort, own_ports_marker, read_own_ports
 from swarmtui.health.ports.guarded import choose_guarded_ports
+from swarmtui.health.ports.watched import WatchedPort
 from swarmtui.objects.moved_ports.table import PortTable
-from swarmtui.objects.own_ports import DeclaredPort, OwnPort
+from swarmtui.objects.own_ports import DeclaredPort
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import replicas_of
 from swarmtui.wire.host_calls import DeclarePorts
@@ -23,7 +24,8 @@ class OwnPortRecord:
     """Holds the ports that the latest `up` has declared. A new host takes them from the last one's file.
 
     `up --scale db=0` starts tasks that may use another server at once, but the host sees the 0 in the store a moment
-    later. So `up` announces the 0 first, and the announcement stands in for the store until then.
+    later. So `up` announces the 0 first, and the announcement stands in for the store. It ends when the store shows
+    the 0, when the connection of that `up` closes, or when another `up` declares its ports.
 
     `try_write` runs a write to the cluster's `directory`, and reports a failure.
     """
@@ -45,16 +47,20 @@ class OwnPortRecord:
         """An interrupted `up` never writes its 0. So `host.answers` calls this when its connection closes."""
         self._announced_zeros.difference_update(names)
 
-    def update(self, stored: Collection[Service], table: PortTable) -> tuple[OwnPort, ...]:
+    def update(self, stored: Collection[Service], table: PortTable) -> dict[int, WatchedPort]:
         """Write the file if it is outdated, and return the guarded ports.
 
         `WrongServerWatch` calls this after each change, and then registers the ports with the other clusters.
         """
         # Once the store has a 0, its announcement would only hide a later `scale db=1`.
         self._announced_zeros -= {service.name for service in stored if replicas_of(service.mode) == 0}
-        guarded = tuple(choose_guarded_ports(self._declared, stored, table, also_at_zero=self._announced_zeros))
+        guarded = choose_guarded_ports(self._declared, stored, table, also_at_zero=self._announced_zeros)
+        self._write(guarded)
+        return guarded
+
+    def _write(self, guarded: Mapping[int, WatchedPort]) -> None:
+        ports = tuple(OwnPort(number, port.service, port.is_served) for number, port in guarded.items())
         old = read_own_ports(self._directory)
-        new = attrs.evolve(old, ports=guarded, declared=self._declared)
+        new = attrs.evolve(old, ports=ports, declared=self._declared)
         if new != old:
             self._try_write(partial(own_ports_marker(self._directory).write, new, durable=False))
-        return guarded

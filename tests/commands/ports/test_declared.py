@@ -30,7 +30,7 @@ def test_a_port_is_optional_if_its_service_is_not_meant_to_run(tmp_path, spec, i
 
 def test_a_port_that_the_process_binds_itself_is_declared_too():
     web = ServiceSpec("web", endpoint_spec=EndpointSpec((PortConfig(8080, target_port=8000),)))
-    ports = ports_of_service(web, MOVED, is_at_zero=False, is_inactive=False)
+    ports = ports_of_service(web, MOVED, is_at_zero=False, is_disabled=False)
     assert ports == [DeclaredPort(8000, "web"), DeclaredPort(8080, "web")]
 
 

@@ -2,13 +2,13 @@
 
 import pytest
 
+from swarmtui.datadir.markers.own_ports import OwnPort
 from swarmtui.datadir.old_port_uses import OldPortReader, OldPortUse, create_use_file
 from swarmtui.datadir.port_watchers import ToldCaller, run_watcher_name
 from swarmtui.datadir.temporary_clusters import TemporaryCluster, is_test_of
 from swarmtui.engine.api import EngineRefused
 from swarmtui.host.network import guard
 from swarmtui.host.network.guard import BridgePeer, CallerProcess, Match, Unseen, _running_containers, match_caller
-from swarmtui.objects.own_ports import OwnPort
 from swarmtui.platforms.task_labels import label_for
 from tests.host.network.proxy_scene import Scene, send_and_close
 from tests.host.published import published_service

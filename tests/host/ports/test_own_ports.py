@@ -23,7 +23,7 @@ def with_db(replicas: int) -> list[Service]:
 
 
 def guarded(record: OwnPortRecord, stored: list[Service]) -> list[int]:
-    return [own.port for own in record.update(stored, NO_MOVED_PORTS)]
+    return list(record.update(stored, NO_MOVED_PORTS))
 
 
 def test_an_announced_zero_holds_until_the_store_has_it(tmp_path):

@@ -120,9 +120,7 @@ class WrongServerWatch:
         had_watched_ports = bool(self._watched_ports)
         view = self._view()
         self._watched_ports = find_watched_ports(view.services.values(), view.tasks.values(), table, taken)
-        guarded = self._own_ports.update(view.services.values(), table)
-        new_ports = {change.old: change.new for change in table.tcp_changes}
-        self._guarded_ports = {own.port: WatchedPort(own.service, new_ports.get(own.port, 0)) for own in guarded}
+        self._guarded_ports = self._own_ports.update(view.services.values(), table)
         self._watcher.watch(self._guarded_ports)
         if self._watched_ports:
             self._excused_services = read_given(self._directory).without_dependencies
