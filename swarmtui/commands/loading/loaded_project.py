@@ -172,6 +172,16 @@ class LoadedProject:
         return None if self.backup is not None and not self.paths else self.file
 
     @property
+    def unselected_names(self) -> set[str]:
+        """The services that the files have, but that the command does not select."""
+        return set(self.file.inactive_services) if self.file is not None else set()
+
+    @property
+    def disabled_names(self) -> set[str]:
+        """The services whose profiles are off."""
+        return set(self.file.disabled_services) if self.file is not None else set()
+
+    @property
     def services(self) -> Mapping[str, ServiceSpec]:
         return self.file_to_apply.services if self.file_to_apply is not None else {}
 

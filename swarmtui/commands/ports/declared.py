@@ -6,9 +6,10 @@ is deployed with replicas, so that `scale db=1` or `start db` needs no further `
 
 from swarmtui.commands.loading.all_services import all_services
 from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.earlier_declared import keep_earlier_ports
 from swarmtui.commands.ports.moved.choose import fixed_ports, reachable_ports
-from swarmtui.commands.ports.zero_replicas import last_known_replicas
+from swarmtui.commands.ports.zero_replicas import wanted_replicas
 from swarmtui.datadir.markers.manual_counts import read_manual_counts
 from swarmtui.datadir.markers.own_ports import read_own_ports
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
@@ -16,20 +17,21 @@ from swarmtui.objects.own_ports import DeclaredPort
 from swarmtui.objects.specs import ServiceSpec
 
 
-def read_declared_ports(project: LoadedProject) -> list[DeclaredPort]:
+def read_declared_ports(project: LoadedProject, options: UpOptions) -> list[DeclaredPort]:
     """Return the ports of all services, also of those that the command does not select."""
     specs = all_services(project)
     table = project.ports.table if project.ports is not None else NO_MOVED_PORTS  # of --free-ports
     manual_counts = read_manual_counts(project.directory)
     ports = []
     for spec in specs:
-        is_at_zero = last_known_replicas(spec, manual_counts.get(spec.name)) == 0
-        is_disabled = _is_disabled(spec.name, project)
+        is_selected = spec.name in project.services
+        is_at_zero = wanted_replicas(spec, manual_counts.get(spec.name), options, is_selected=is_selected) == 0
+        is_disabled = spec.name in project.disabled_names and not is_selected  # naming a service enables it
         ports += ports_of_service(spec, table, is_at_zero=is_at_zero, is_disabled=is_disabled)
 
     known_names = {spec.name for spec in specs}
     earlier = read_own_ports(project.directory).declared
-    unreadable_names = _unselected_names(project) - known_names  # `all_services` has left them out
+    unreadable_names = project.unselected_names - known_names  # `all_services` has left them out
     return ports + keep_earlier_ports(
         earlier, current=ports, known_names=known_names, unreadable_names=unreadable_names
     )
@@ -44,12 +46,3 @@ def ports_of_service(spec: ServiceSpec, table: PortTable, *, is_at_zero: bool, i
     old_numbers = [change.old for change in table.tcp_changes if change.service == spec.name]
     old = [DeclaredPort(number, spec.name, is_optional=is_at_zero) for number in old_numbers]
     return current + old
-
-
-def _is_disabled(name: str, project: LoadedProject) -> bool:
-    """Whether the service's profile is off. Naming the service in the command enables it."""
-    return project.file is not None and name in project.file.disabled_services and name not in project.services
-
-
-def _unselected_names(project: LoadedProject) -> set[str]:
-    return set(project.file.inactive_services) if project.file is not None else set()

@@ -16,7 +16,7 @@ def keep_earlier_ports(
     unreadable_names: Collection[str],
 ) -> list[DeclaredPort]:
     """`current` are the ports of the services with the `known_names`, which this command has read from its files."""
-    current_numbers = {port.number for port in current}
+    current_numbers = {port.number for port in current if not port.is_optional}
     kept = []
     for port in earlier:
         if port.service in known_names:

@@ -156,8 +156,7 @@ async def _default_ports_of_other_checkouts(context: Context, start: Start) -> l
 
 async def _ports_of_other_checkouts(context: Context, start: Start) -> list[Evidence]:
     """Probe the ports of the file."""
-    assert start.project.file is not None
-    disabled = start.project.file.disabled_services
+    disabled = start.project.disabled_names
     ports = reachable_ports(spec for spec in all_services(start.project) if spec.name not in disabled)
     holders = await find_checkout_holders(context, start.project, ports)
     return judge_declared_ports(start, holders, ports, missing_env_file(context, start.project))

@@ -30,14 +30,11 @@ def wanted_replicas(
     scale = dict(options.scale)
     if spec.name in scale:
         return scale[spec.name]
-    if manual is None or not is_selected:  # only a selected service is reset or gets an edited count
-        return last_known_replicas(spec, manual)
-    # As in `apply.plan`, a manual count ends with `--reset`, or if the file's count is not the one it replaced.
     in_file_now = replicas_of(spec.mode)
+    if manual is None:
+        return in_file_now
+    if not is_selected:  # only a selected service is reset or gets an edited count
+        return manual.replicas
+    # As in `apply.plan`, a manual count ends with `--reset`, or if the file's count is not the one it replaced.
     is_edited = manual.in_file is not None and manual.in_file != in_file_now  # 0.20.0 did not record `in_file`
     return in_file_now if is_edited or spec.name in options.reset else manual.replicas
-
-
-def last_known_replicas(spec: ServiceSpec, manual: ManualCount | None) -> int | None:
-    """Return the manual count if there is one, and otherwise the file's."""
-    return replicas_of(spec.mode) if manual is None else manual.replicas

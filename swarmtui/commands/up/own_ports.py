@@ -6,6 +6,7 @@ from swarmtui.client.routing.host import COMMAND_TIMEOUT_S
 from swarmtui.commands.apply.steps import Action, ServiceDecision
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.declared import read_declared_ports
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import replicas_of
@@ -13,12 +14,18 @@ from swarmtui.wire.host_calls import DeclarePorts
 
 
 async def declare_own_ports(
-    context: Context, project: LoadedProject, stored: Iterable[Service], decisions: Iterable[ServiceDecision]
+    context: Context,
+    project: LoadedProject,
+    options: UpOptions,
+    stored: Iterable[Service],
+    decisions: Iterable[ServiceDecision],
 ) -> None:
     """Call this before the `decisions` are written, so that the host knows the ports when the tasks start."""
     if not isinstance(project.source, SelectedFiles):  # a test's cluster, the demo, or one without a file
         return
-    call = DeclarePorts(tuple(read_declared_ports(project)), tuple(planned_without_replicas(stored, decisions)))
+    call = DeclarePorts(
+        tuple(read_declared_ports(project, options)), tuple(planned_without_replicas(stored, decisions))
+    )
     await context.cluster.host.ask(call, COMMAND_TIMEOUT_S)
 
 

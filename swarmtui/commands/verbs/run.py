@@ -184,7 +184,7 @@ async def _run_one_off(
         publishes = is_own_command or arguments.get_flag("service_ports")
         request = RunOverrides(command, overrides, wants_terminal(arguments), publishes)
         return await run_container(context, service, request, one_off_project, fails_on_signal=fails_on_signal)
-    watched_ports = {} if arguments.get_flag("no_deps") else ports_to_watch(project, deployed)
+    watched_ports = {} if arguments.get_flag("no_deps") else ports_to_watch(project, options, deployed)
     if manifest is not None:
         refresh_piped_env(project.directory, manifest.id, service)
     entrypoint_override = arguments.get(ENTRYPOINT)

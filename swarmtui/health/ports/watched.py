@@ -14,11 +14,11 @@ from swarmtui.objects.states import TaskState
 
 
 class WatchedPort(Struct, frozen=True):
-    """A port that the file gives to `service`. It has moved to `new_port`, or is taken if that is 0."""
+    """A port that the file gives to `service`. `new_port` is 0 unless this is the old number of a moved port."""
 
     service: str
     new_port: int = 0
-    is_served: bool = False  # whether the cluster has the service at `new_port`
+    is_served: bool = False  # whether the cluster has the service at `new_port`; if so, `--no-deps` excuses no task
     can_move: bool = True  # with --free-ports
 
 

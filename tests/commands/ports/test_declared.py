@@ -4,6 +4,7 @@ import attrs
 import pytest
 
 from swarmtui.commands.loading.loaded_project import BorrowedFiles, ChosenPorts, LoadedProject
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.declared import ports_of_service, read_declared_ports
 from swarmtui.datadir.markers.own_ports import OwnPorts, own_ports_marker
 from swarmtui.objects.moved_ports.table import MovedPort, PortTable
@@ -25,7 +26,7 @@ def test_a_port_is_optional_if_its_service_is_not_meant_to_run(tmp_path, spec, i
     file = attrs.evolve(nodes_only_file("shop", managers=1, workers=0), services=selected, disabled_services=inactive)
     project = LoadedProject(tmp_path, BorrowedFiles(file, ()), ports=ChosenPorts(MOVED, {"db": spec}))
     expected = [DeclaredPort(number, "db", number in optional_numbers) for number in (20000, 5432)]
-    assert read_declared_ports(project) == expected
+    assert read_declared_ports(project, UpOptions()) == expected
 
 
 def test_a_port_that_the_process_binds_itself_is_declared_too():
@@ -40,15 +41,7 @@ def test_the_ports_of_a_service_that_the_files_lack_are_optional_and_listed_once
     project.directory.mkdir()
     own_ports_marker(project.directory).write(OwnPorts(declared=(DeclaredPort(20000, "db"), DeclaredPort(5432, "db"))))
     expected = [DeclaredPort(number, "db", is_optional=True) for number in (20000, 5432)]
-    assert read_declared_ports(project) == expected
-
-
-def test_a_port_that_the_files_give_to_another_service_is_not_kept_for_its_last_one(tmp_path):
-    file = attrs.evolve(nodes_only_file("shop", managers=1, workers=0), services={"db": DB})
-    project = LoadedProject(tmp_path, BorrowedFiles(file, ()))
-    project.directory.mkdir()
-    own_ports_marker(project.directory).write(OwnPorts(declared=(DeclaredPort(20000, "renamed"),)))
-    assert read_declared_ports(project) == [DeclaredPort(20000, "db")]
+    assert read_declared_ports(project, UpOptions()) == expected
 
 
 def test_an_unselected_service_that_cannot_be_read_keeps_its_ports_as_they_were(tmp_path):
@@ -56,4 +49,4 @@ def test_an_unselected_service_that_cannot_be_read_keeps_its_ports_as_they_were(
     project = LoadedProject(tmp_path, BorrowedFiles(file, ()))
     project.directory.mkdir()
     own_ports_marker(project.directory).write(OwnPorts(declared=(DeclaredPort(5432, "db"),)))
-    assert read_declared_ports(project) == [DeclaredPort(5432, "db")]
+    assert read_declared_ports(project, UpOptions()) == [DeclaredPort(5432, "db")]

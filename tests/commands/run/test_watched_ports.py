@@ -4,6 +4,7 @@ import attrs
 import pytest
 
 from swarmtui.commands.loading.loaded_project import BorrowedFiles, ChosenPorts, LoadedProject
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.run.watched_ports import ports_to_watch
 from swarmtui.datadir.markers.manual_counts import ManualCount, ManualCounts, manual_counts_marker
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, MovedPort, PortTable
@@ -27,7 +28,7 @@ def with_inactive_db(tmp_path, table: PortTable) -> LoadedProject:
     [({}, []), ({"db": RUNNING}, [5432]), ({"db": attrs.evolve(RUNNING, run_state=RunState.LEFT_OUT)}, [])],
 )
 def test_the_port_of_an_inactive_profile_is_watched_once_its_service_is_started(tmp_path, deployed, expected):
-    assert list(ports_to_watch(with_inactive_db(tmp_path, NO_MOVED_PORTS), deployed)) == expected
+    assert list(ports_to_watch(with_inactive_db(tmp_path, NO_MOVED_PORTS), UpOptions(), deployed)) == expected
 
 
 @pytest.mark.parametrize(("replicas", "expected"), [(0, []), (2, [5432])])
@@ -35,7 +36,7 @@ def test_an_old_port_is_watched_unless_its_service_was_scaled_to_zero(tmp_path, 
     project = with_inactive_db(tmp_path, MOVED)
     project.directory.mkdir()
     manual_counts_marker(project.directory).write(ManualCounts({"db": ManualCount(replicas, in_file=1)}))
-    assert list(ports_to_watch(project, {})) == expected
+    assert list(ports_to_watch(project, UpOptions(), {})) == expected
 
 
 @pytest.mark.parametrize("names", [("db", "unused"), ("unused", "db")])
@@ -47,7 +48,7 @@ def test_an_old_port_that_two_services_share_is_the_active_ones(tmp_path, names,
         tmp_path, BorrowedFiles(file, ()), ports=ChosenPorts(table, {name: ServiceSpec(name) for name in names})
     )
     db = Service(id="db", spec=attrs.evolve(DB, mode=ReplicatedMode(replicas)))
-    assert list(ports_to_watch(project, {"db": db})) == expected
+    assert list(ports_to_watch(project, UpOptions(), {"db": db})) == expected
 
 
 @pytest.mark.parametrize("names", [("db", "old"), ("old", "db")])
@@ -57,4 +58,4 @@ def test_a_stopped_service_does_not_free_the_port_of_a_running_one(tmp_path, nam
         with_inactive_db(tmp_path, table), ports=ChosenPorts(table, {name: ServiceSpec(name) for name in names})
     )
     old = Service(id="old", spec=attrs.evolve(DB, name="old"), run_state=RunState.STOPPED, stopped_by_name=True)
-    assert list(ports_to_watch(project, {"db": RUNNING, "old": old})) == [5432]
+    assert list(ports_to_watch(project, UpOptions(), {"db": RUNNING, "old": old})) == [5432]

@@ -334,3 +334,11 @@ async def test_a_port_that_the_file_has_dropped_is_no_longer_guarded(world: Worl
     compose(world, db={}, web={})
     await world.must("up -d")
     assert await guarded_ports(world) == []
+
+
+@simulated
+async def test_a_zero_that_was_reset_does_not_make_its_port_optional(world: World) -> None:
+    compose(world, db={"ports": ["5432:auto"]}, web={})
+    for line in ("up -d --scale db=0", "up -d --reset db", "service rm db"):
+        await world.must(line)
+    assert await guarded_ports(world) == [5432]
