@@ -1,7 +1,8 @@
 """Lists the ports that the project's files give to its services, for the guard (`health.ports.guarded`).
 
 The ports of a service that is not meant to run are declared too, as *optional*. They are guarded only once the service
-is deployed with replicas, so that `scale db=1` or `start db` needs no further `up`.
+is deployed with replicas, so that `scale db=1` or `start db` needs no further `up`. While the store lacks the service,
+or no cluster runs, only that flag tells the rule that the service is not meant to run.
 """
 
 from swarmtui.commands.loading.all_services import all_services

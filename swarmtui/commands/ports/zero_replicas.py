@@ -35,6 +35,6 @@ def wanted_replicas(
         return in_file_now
     if not is_selected:  # only a selected service is reset or gets an edited count
         return manual.replicas
-    # As in `apply.plan`, a manual count ends with `--reset`, or if the file's count is not the one it replaced.
+    # As in `apply.file_specs`, a manual count ends with `--reset`, or if the file's count is not the one it replaced.
     is_edited = manual.in_file is not None and manual.in_file != in_file_now  # 0.20.0 did not record `in_file`
     return in_file_now if is_edited or spec.name in options.reset else manual.replicas

@@ -34,7 +34,7 @@ def choose_guarded_ports(
         if port.service in deployed:
             guarded[port.number] = WatchedPort(port.service, new_number, is_served=new_number != 0)
         elif port.number in deployed_numbers:
-            continue  # Two services share this port, such as the `db` of two profiles. The deployed one decides.
+            continue  # Two services share this port, as in two profiles. The deployed one decides, even if given up.
         elif not port.is_optional:  # as after `up web`, which has not started db
             guarded[port.number] = WatchedPort(port.service, new_number)
     return guarded

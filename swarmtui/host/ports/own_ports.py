@@ -25,7 +25,8 @@ class OwnPortRecord:
 
     `up --scale db=0` starts tasks that may use another server at once, but the host sees the 0 in the store a moment
     later. So `up` announces the 0 first, and the announcement stands in for the store. It ends when the store shows
-    the 0, when the connection of that `up` closes, or when another `up` declares its ports.
+    the 0, when a connection that has announced it closes, or when another `up` declares its ports.
+    Every change takes effect at the next `update`.
 
     `try_write` runs a write to the cluster's `directory`, and reports a failure.
     """
@@ -39,7 +40,6 @@ class OwnPortRecord:
         self._announced_zeros: set[str] = set()  # the names of their services
 
     def declare(self, call: DeclarePorts) -> None:
-        """Take the ports and the announcements for the next `update`."""
         self._declared = call.ports
         self._announced_zeros = set(call.without_replicas)
 
