@@ -47,6 +47,7 @@ FEW_EVENTS = 25
 SEEDS_TRIED = 20
 FAULT = "A (fault|takeover|lost quorum)"
 NOTHING = "no story"
+SCALE_BY_ONE = "service scale --detach web={replicas}"
 
 COMMANDS = {
     "kv put colour {number}": "A write: put colour = {number}",
@@ -309,8 +310,15 @@ def test_the_stories_of_overwritten_writes_failed_updates_and_lost_quorums_are_t
 
 @pytest.mark.slow
 def test_a_leader_that_is_paused_before_its_task_starts_sends_no_arrow():
+    def scale_twice_and_pause():
+        """The first new task goes to the leader's own node, and the second to another."""
+        turns = iter([[SCALE_BY_ONE], [SCALE_BY_ONE, "pause --yes {leader}"], *[["heal"]] * 5])
+        return lambda world, managers, dice: [
+            line.format(leader=world.leader, replicas=len(world.running("web")) + 1) for line in next(turns)
+        ]
+
     situation = story_situations.a_task_starts_after_its_leader_is_paused
-    assert any(check_seed(seed, halting_commands, situation=situation) for seed in range(1005, 1005 + SEEDS_TRIED))
+    assert any(check_seed(seed, scale_twice_and_pause(), [3], situation) for seed in range(SEEDS_TRIED))
 
 
 @pytest.mark.slow
