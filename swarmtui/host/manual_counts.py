@@ -34,7 +34,8 @@ async def record_manual_counts(
 def find_manual_counts(services: Iterable[Service]) -> dict[str, ManualCount]:
     """Return the counts that differ from the file's, as the last `up` has stored it.
 
-    `scale db=2` and `up --scale db=0` give such a count. `up --scale db=2` does not: `up` stores that as the file's.
+    `scale db=2` and `up --scale db=0` give such a count.
+    `up --scale db=2` does not, because it lasts only until the next `up`.
     """
     counts = {}
     for service in services:

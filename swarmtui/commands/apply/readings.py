@@ -39,10 +39,15 @@ def current_files(context: Context, reading: Reading) -> tuple[Path, ...]:
     """Return the files that the same command would read now. Raises CommandFailed."""
     directory = context.cluster.directory
     files = absolute_paths(directory.parent, reading.files)
-    if not reading.follows_directory or files == select_files_of(context, directory).defaults:
+    if not reading.follows_directory:  # the command has named its files
         return files
+    if files == select_files_of(context, directory).defaults:  # a plain command would still read the same ones
+        return files
+    # Either the directory has changed, or this shell has another COMPOSE_FILE. Looking without the shell tells which.
     found = files_of_directory(reading, directory.parent)
-    return found if found[:1] == files[:1] else files
+    # An added or deleted override file changes this project. Another main file is another project.
+    has_same_main_file = found[:1] == files[:1]
+    return found if has_same_main_file else files
 
 
 def files_of_directory(reading: Reading, base: Path) -> tuple[Path, ...]:

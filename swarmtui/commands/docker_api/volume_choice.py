@@ -48,14 +48,29 @@ def choose_volume(
     `old_mounts` are the service's current mounts, and `all_mounts` those of all services. `in_engine` is None if the
     engine did not answer.
     """
-    is_clusters_already = mount in old_mounts  # `mount` is not external, so an equal old one was not either
-    is_engines_already = any(other.external and other.source == mount.source for other in old_mounts)
-    # Rules 1 and 2 agree on a stack's volume, unless the service has it as the engine's.
-    if is_owned_by_stack(mount, stack) and not is_engines_already:
-        return _as_stack_volume(mount, in_engine, is_clusters_already=is_clusters_already)
-    if not is_clusters_already and is_engines_volume(mount, old_mounts, all_mounts, in_engine):
+    if is_engines_volume(mount, stack, old_mounts, all_mounts, in_engine):
         return VolumeChoice(is_external=True)
+    # It is the cluster's. What remains is whether to warn, and some warnings are given only once.
+    is_clusters_already = mount in old_mounts
+    if is_owned_by_stack(mount, stack):
+        return _as_stack_volume(mount, in_engine, is_clusters_already=is_clusters_already)
     return _as_cluster_volume(mount, stack, in_engine, is_clusters_already=is_clusters_already)
+
+
+def is_engines_volume(
+    mount: Mount, stack: str, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
+) -> bool:
+    if own := _mounts_of(mount.source, old_mounts):  # rule 1
+        return all(other.external for other in own)
+    if is_owned_by_stack(mount, stack):  # rule 2
+        return False
+    if others := _mounts_of(mount.source, all_mounts):  # rule 3
+        return all(other.external for other in others)
+    return in_engine is not None and not in_engine.has_cluster_volume  # rules 4 and 5
+
+
+def _mounts_of(volume: str, mounts: Sequence[Mount]) -> list[Mount]:
+    return [mount for mount in mounts if is_named_volume(mount) and mount.source == volume]
 
 
 def _as_stack_volume(mount: Mount, in_engine: InEngine | None, *, is_clusters_already: bool) -> VolumeChoice:
@@ -88,17 +103,6 @@ def _as_cluster_volume(
 def is_owned_by_stack(mount: Mount, stack: str) -> bool:
     labelled_stack = stack_of(mount.engine_options.get("VolumeOptions.Labels", {}))
     return bool(stack) and labelled_stack == stack and mount.source.startswith(prefix_of(stack))
-
-
-def is_engines_volume(
-    mount: Mount, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
-) -> bool:
-    """Whether the name means the engine's volume: by the service's mounts, all services' mounts, or else the engine."""
-    for mounts in (old_mounts, all_mounts):  # rules 1 and 3
-        same_volume = [other for other in mounts if is_named_volume(other) and other.source == mount.source]
-        if same_volume:
-            return all(other.external for other in same_volume)
-    return in_engine is not None and not in_engine.has_cluster_volume  # rules 4 and 5
 
 
 def _describe_choice(mount: Mount, in_engine: InEngine) -> str:

@@ -89,7 +89,7 @@ OWN, ENGINES = (Mount(MountType.VOLUME, "data", "/old", external=external) for e
 )
 def test_a_volume_is_the_engines_unless_the_cluster_has_it(before, others, has_cluster_volume, expected) -> None:
     found = None if has_cluster_volume is None else InEngine("one_data", has_cluster_volume, has_plain_volume=True)
-    assert is_engines_volume(Mount(MountType.VOLUME, "data", "/data"), before, others, found) is expected
+    assert is_engines_volume(Mount(MountType.VOLUME, "data", "/data"), "", before, others, found) is expected
 
 
 @pytest.mark.parametrize(

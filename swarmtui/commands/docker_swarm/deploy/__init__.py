@@ -1,6 +1,9 @@
 """`stack deploy` on a real Docker swarm. Start with `command`.
 
 prepare        runs all the checks, before anything is changed
+inputs         what those checks read
+draft          their first step, which completes the stack file
+settled_specs  their second, which asks docker for the specs
 plan, images   what a deploy checks first
 checks         the settings that Docker would silently ignore
 secrets        the secrets and configs that a deploy creates
