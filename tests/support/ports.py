@@ -21,7 +21,7 @@ def free_port() -> int:
     block = _block()
     for _ in block:
         _tried.append(block[len(_tried) % len(block)])
-        if _is_free(_tried[-1]):
+        if is_free(_tried[-1]):
             return _tried[-1]
     raise RuntimeError(f"no port of {block} is free")
 
@@ -63,7 +63,7 @@ _locks: list[socket.socket] = []  # keeps the sockets open
 _tried: list[int] = []  # ports tried so far; the block is used in rotation
 
 
-def _is_free(port: int) -> bool:
+def is_free(port: int) -> bool:
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:

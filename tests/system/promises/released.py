@@ -34,6 +34,7 @@ state directory.
 """
 
 import json
+import re
 import shutil
 import tarfile
 from collections.abc import Iterator
@@ -43,7 +44,7 @@ from typing import Any
 
 import attrs
 
-from tests.support.ports import LAST_PORT, try_lock
+from tests.support.ports import LAST_PORT, is_free, try_lock
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
 
@@ -74,6 +75,9 @@ class StoredCluster:
         """Start the cluster with the current version. A lock allows one per machine, because its ports are fixed."""
         with wait_for(lambda: try_lock(self.lock_port), f"the end of other tests of {self.archive}", LOCK_WAIT_S):
             real = RealCluster(self.unpack(directory).parent)
+            # The cluster of another test may have drawn one of these numbers at random.
+            ports = [int(port) for port in re.findall(r"127\.0\.0\.1:(\d+)", (real.data / "cluster.json").read_text())]
+            wait_for(lambda: all(map(is_free, ports)), f"the ports {ports}", LOCK_WAIT_S)
             try:
                 real.run("up", "-d", expect=None)  # it may report members that changed since the file was written
                 yield real
