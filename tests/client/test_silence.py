@@ -12,6 +12,7 @@ import trio
 
 from swarmtui.client import ClientError
 from swarmtui.client.errors import NotReached
+from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.objects.encoding.codec import encode
 from swarmtui.objects.operations import Advance, Create, Transaction
 from swarmtui.objects.records import Service, Task, TaskStatus
@@ -48,8 +49,16 @@ async def names(world: FakeSwarm, monkeypatch: pytest.MonkeyPatch) -> Names:
 
 
 @pytest.mark.slow
-async def test_every_command_finishes_quickly_with_a_paused_manager(world, names, virtual_network):
+async def test_every_command_finishes_quickly_with_a_paused_manager(world, names, virtual_network, monkeypatch):
     """New commands are covered automatically."""
+    programs = []
+
+    async def run_program(machine, argv, *_, **__) -> int:
+        """The clock would jump for as long as a real program takes to start."""
+        programs.append(list(argv))
+        return 0
+
+    monkeypatch.setattr(ThisMachine, "run_program", run_program)
     paused = world.nodes["n1"]
     await paused.die()
     took_s = {}
@@ -67,6 +76,7 @@ async def test_every_command_finishes_quickly_with_a_paused_manager(world, names
         for command in asked_of_nodes():
             nursery.start_soon(time_one, names.words(command))
     assert {words: round(one, 1) for words, one in took_s.items() if one >= LIMIT_S} == {}
+    assert programs == [["true"]]  # `lock` has acquired its lock
 
 
 @pytest.mark.slow
