@@ -295,6 +295,36 @@ async def test_a_stop_of_the_database_lifts_the_guard_until_a_dependent_starts_i
     assert await guarded_ports(world) == [5432]
 
 
+@pytest.mark.parametrize(
+    ("line", "is_guarded"),
+    [("start web db", True), ("restart web db", True), ("start web cache", False), ("start", True)],
+)
+@simulated
+async def test_a_start_of_several_services_guards_the_database_before_its_turn(world: World, line, is_guarded) -> None:
+    guarded_at_start = []
+
+    async def migrate(task) -> int:
+        guarded_at_start.append(read_own_ports(world.cluster_directory).find(5432) is not None)
+        await trio.sleep_forever()
+
+    world.programs["migrate.sh"] = migrate
+    db = {"ports": ["5432:auto"], "depends_on": ["cache"]}  # so it starts after web, which depends on nothing
+    compose(world, db=db, cache={}, web={"command": "sh migrate.sh"})
+    await world.must("up -d")
+    await world.must("stop db cache web")
+    assert await guarded_ports(world) == []
+    await world.must(line)
+    assert guarded_at_start == [True, is_guarded]
+
+
+@simulated
+async def test_a_start_of_managers_and_services_starts_the_managers_first(world: World) -> None:
+    compose(world, db={"ports": ["5432:auto"]}, web={})
+    for line in ("up -d --managers 3", "stop db web", "kill n2 n3", "start n2 n3 web db"):
+        await world.must(line)
+    assert running(world) == ["db", "web"]
+
+
 @simulated
 async def test_a_stopped_cluster_knows_what_was_last_scaled_to_zero(world: World) -> None:
     compose(world, db={"ports": ["5432:auto"]}, cache={"ports": ["6379:auto"]}, web={})

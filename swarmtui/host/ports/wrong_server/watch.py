@@ -104,8 +104,9 @@ class WrongServerWatch:
                 while True:
                     changed = self._changed.upcoming
                     self.update_ports()
-                    await changed.wait()
+                    # Pause after the update and not before it, so that a guard begins before the new tasks start.
                     await trio.sleep(TASK_BATCH_S)
+                    await changed.wait()
 
     def on_change(self) -> None:
         """React to a change of the services, the tasks or the taken ports."""
