@@ -10,6 +10,7 @@ from swarmtui.health.problems import HealthFacts, Replicas
 from swarmtui.health.status import ClusterStatus, quorum_from_status
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict, find_troubles
+from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Node
 from swarmtui.objects.run_state import RunState
@@ -34,11 +35,12 @@ def polled_facts(
             numbers = (counts.running, counts.wanted, counts.completed)
             replicas.append(Replicas(counts.name, *numbers, is_job, is_held, service.left_out))
     tasks = (task for verdict in verdicts for task in verdict.tasks)
+    migration_names = names_to_complete(services.values())
     return HealthFacts(
         quorum=quorum_from_status(status),
         nodes=nodes,
         replicas=replicas,
-        troubles=find_troubles(verdicts, host, now, is_swarm=swarm is not None),
+        troubles=find_troubles(verdicts, host, now, migration_names=migration_names, is_swarm=swarm is not None),
         host=host,
         faults=faults_of_poll(host, tasks, nodes),
         disk_errors={node.name: node.disk for node in status.nodes if node.disk},

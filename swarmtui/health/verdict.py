@@ -138,9 +138,17 @@ def find_swarm_notes(verdicts: Iterable[ServiceVerdict], now: float) -> tuple[He
 
 
 def find_troubles(
-    verdicts: Sequence[ServiceVerdict], host: HostReport | None, now: float, *, is_swarm: bool = False
+    verdicts: Sequence[ServiceVerdict],
+    host: HostReport | None,
+    now: float,
+    *,
+    migration_names: Collection[str],
+    is_swarm: bool = False,
 ) -> tuple[Trouble, ...]:
-    """Return the troubles of all services, worst first. Those of ports and frozen tasks need the `host`."""
+    """Return the troubles of all services, worst first. Those of ports and frozen tasks need the `host`.
+
+    A migration (`names_to_complete`) is meant to exit, even if it has inherited the ports or the command of a server.
+    """
     troubles = []
     for verdict in verdicts:
         if is_one_off(verdict.service):
@@ -148,10 +156,11 @@ def find_troubles(
         if host is not None and host.frozen_task_ids:
             verdict = replace(verdict, frozen=[task for task in verdict.tasks if task.id in host.frozen_task_ids])
         convergence = verdict.convergence
+        is_migration = verdict.service.name in migration_names
         trouble = (
             verdict.trouble(now)
             or stopped_container_trouble(verdict.service, convergence)
-            or exited_server_trouble(verdict.service, convergence)
+            or (None if is_migration else exited_server_trouble(verdict.service, convergence))
             or no_node_trouble(convergence)
         )
         if trouble is not None and is_swarm:

@@ -20,7 +20,7 @@ from swarmtui.health.obstacles import find_obstacle
 from swarmtui.health.ports.closed import closed_port_trouble
 from swarmtui.health.ports.troubles import LISTEN_TIMEOUT_S, declared_ports
 from swarmtui.health.readiness import WORKING, describe_progress, is_younger, why_not_ready
-from swarmtui.health.troubles import Trouble, TroubleKind, Wording, stopped_container_trouble
+from swarmtui.health.troubles import Trouble, TroubleKind, Wording
 from swarmtui.health.verdict import ServiceVerdict, find_troubles
 from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.health import HEALTHY_AFTER_S, CheckKind, enabled_health_check, is_paused, seconds_in_state
@@ -131,10 +131,7 @@ def describe_failed_build(poll: HealthPoll, *, awaits_all: bool) -> str:
 
 
 def _recorded_trouble(verdict: ServiceVerdict, poll: HealthPoll) -> Trouble | None:
-    """A migration is meant to exit, even if it has inherited the ports or the command of a server."""
-    troubles = find_troubles([verdict], poll.host, poll.time)
-    if _is_migration(verdict, poll) and not stopped_container_trouble(verdict.service, verdict.convergence):
-        return next((trouble for trouble in troubles if trouble.kind is not TroubleKind.EXITED), None)
+    troubles = find_troubles([verdict], poll.host, poll.time, migration_names=names_to_complete(poll.services))
     return next(iter(troubles), None)
 
 

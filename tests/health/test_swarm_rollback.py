@@ -25,7 +25,9 @@ def judge(model):
 
 
 def advice_for(model):
-    troubles = find_troubles([judge_service(model.service, model.tasks, NODES)], None, model.now, is_swarm=True)
+    troubles = find_troubles(
+        [judge_service(model.service, model.tasks, NODES)], None, model.now, migration_names=(), is_swarm=True
+    )
     return "; ".join(trouble.see for trouble in troubles)
 
 

@@ -23,6 +23,7 @@ from swarmtui.commands.query.targets import resolve, tasks_of
 from swarmtui.commands.query.views import TableSnapshot, fetch_for_listing
 from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.health.verdict import ServiceVerdict, find_troubles, judge_services
+from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
@@ -81,7 +82,8 @@ def _explain_hidden_tasks(
     services = [service for service in tables.services if service.id in hidden_service_ids]
     verdicts = list(filter(needs_note, judge_services(services, tables.tasks, tables.nodes)))
     is_swarm = context.place.docker is not None
-    for trouble in find_troubles(verdicts, None, context.wall(), is_swarm=is_swarm):
+    migration_names = names_to_complete(tables.services)
+    for trouble in find_troubles(verdicts, None, context.wall(), migration_names=migration_names, is_swarm=is_swarm):
         context.out.show(Note(str(trouble)))
 
 

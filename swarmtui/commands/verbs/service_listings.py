@@ -20,6 +20,7 @@ from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import TableSnapshot, fetch_for_listing, fetch_host_report
 from swarmtui.health.ports.listening import listeners_by_task
 from swarmtui.health.verdict import find_swarm_notes, find_troubles
+from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.records import Service
 
 SERVICES = positional("services", repeated=True, completes=Completes.SERVICE, metavar="SERVICE")
@@ -42,7 +43,9 @@ async def show_services(
         names = {service.name for service in services}
         verdicts = [verdict for verdict in tables.verdicts() if verdict.service.name in names]
         is_swarm = context.place.docker is not None
-        for trouble in find_troubles(verdicts, host, context.wall(), is_swarm=is_swarm):
+        migration_names = names_to_complete(tables.services)
+        troubles = find_troubles(verdicts, host, context.wall(), migration_names=migration_names, is_swarm=is_swarm)
+        for trouble in troubles:
             context.out.show(Note(str(trouble)))
         if is_swarm:
             for note in find_swarm_notes(verdicts, context.wall()):

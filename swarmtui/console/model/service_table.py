@@ -2,7 +2,7 @@
 
 import math
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 from itertools import chain
 
@@ -23,7 +23,7 @@ from swarmtui.health.update_progress import task_generations, update_progress
 from swarmtui.health.verdict import ServiceVerdict, find_swarm_notes, find_troubles, judge_service
 from swarmtui.objects.causes import brief_error, cause_of, detail_of, runs_step
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
-from swarmtui.objects.dependencies import make_lookup, why_not_running
+from swarmtui.objects.dependencies import make_lookup, names_to_complete, why_not_running
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import JobRun, describe_job, run_progress
 from swarmtui.objects.one_off import is_one_off
@@ -57,6 +57,7 @@ class _ServiceEntry:
     tasks: Sequence[Task]
     paths: Mapping[str, str]
     waits: Mapping[str, str]
+    migration_names: Collection[str]
     context: NodeContext = attrs.field(eq=False)
 
     @cached_property
@@ -122,7 +123,10 @@ class _ServiceEntry:
         return self._diagnosed_row(None, math.inf)
 
     def _diagnosed_row(self, host: HostReport | None, now: float) -> ServiceRow:
-        worst = next(iter(find_troubles([self.verdict], host, now, is_swarm=self.context.is_swarm)), None)
+        troubles = find_troubles(
+            [self.verdict], host, now, migration_names=self.migration_names, is_swarm=self.context.is_swarm
+        )
+        worst = next(iter(troubles), None)
         return _add_trouble_to_row(self._base_row, self.verdict, worst, now)
 
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
@@ -156,6 +160,7 @@ class ServiceRows:
         tasks: dict[str, list[Task]] = defaultdict(list)
         for task in records.records_of(Task):
             tasks[task.service_name].append(reported_ends.with_end(task))
+        migration_names = names_to_complete(services.values())
         self._entries: dict[str, _ServiceEntry] = {}
         reusable = earlier._entries if earlier is not None and earlier.context == context else {}
         for name in sorted({*services, *tasks}):
@@ -164,9 +169,8 @@ class ServiceRows:
             reasons = {task.id: why_not_running(task, lookup) for task in service_tasks}
             waits = {task_id: reason for task_id, reason in reasons.items() if reason}
             task_paths = {task.id: paths[task.id] for task in service_tasks if task.id in paths}
-            entry = _ServiceEntry(
-                service, inks[service.id] if service else 0, service_tasks, task_paths, waits, context
-            )
+            ink = inks[service.id] if service else 0
+            entry = _ServiceEntry(service, ink, service_tasks, task_paths, waits, migration_names, context)
             self._entries[name] = reusable[name] if reusable.get(name) == entry else entry
         self.tasks_by_service = {name: entry.task_rows for name, entry in self._entries.items()}
         self.tasks = tuple(chain.from_iterable(self.tasks_by_service.values()))

@@ -32,7 +32,7 @@ def labelled(service):
 
 
 def status_advice(service, tasks):
-    (trouble,) = find_troubles([verdict(service, tasks)], None, 0, is_swarm=True)
+    (trouble,) = find_troubles([verdict(service, tasks)], None, 0, migration_names=(), is_swarm=True)
     return trouble.see
 
 
