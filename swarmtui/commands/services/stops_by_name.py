@@ -1,10 +1,10 @@
-"""Ends the effect of `stop db` on other services, before a command that starts db starts any of them.
+"""Guards a stopped service's port again as soon as a command sets out to start that service.
 
 After `stop db`, tasks may use another checkout's server in its place (`health.ports.guarded`). `start web db` may
 start web first, and web must not reach that server while db waits for its turn.
 """
 
-from collections.abc import Collection
+from collections.abc import Iterable
 
 import trio
 
@@ -14,17 +14,15 @@ from swarmtui.objects.records import Service
 
 
 class StopsByName:
-    """`started` are all services that the command starts or restarts."""
+    """The services that `stop` has named, among those that a command is going `to_start`."""
 
-    def __init__(self, cluster: ChangeCalls, started: Collection[Service]) -> None:
+    def __init__(self, cluster: ChangeCalls, to_start: Iterable[Service]) -> None:
         self._cluster = cluster
         self._lock = trio.Lock()  # independent services start concurrently, and each must wait
-        self._remaining: list[Service] = []
-        if len(started) > 1:  # the start of a single service ends its stop in the same write
-            self._remaining = [service for service in started if service.stopped and service.stopped_by_name]
+        self._remaining = [service for service in to_start if service.stopped and service.stopped_by_name]
 
     async def end(self) -> None:
-        """Call this before each start. Raises ClientError."""
+        """Have their ports guarded again. Call this before each start. Raises ClientError."""
         async with self._lock:
             while self._remaining:
                 await end_stop_by_name(self._cluster, self._remaining[-1])

@@ -296,11 +296,17 @@ async def test_a_stop_of_the_database_lifts_the_guard_until_a_dependent_starts_i
 
 
 @pytest.mark.parametrize(
-    ("line", "is_guarded"),
-    [("start web db", True), ("restart web db", True), ("start web cache", False), ("start", True)],
+    ("stopped", "line", "is_guarded"),
+    [
+        ("web", "start web db", True),
+        ("web", "restart web db", True),
+        ("web", "start web cache", False),
+        ("", "restart web.1 db", True),
+        ("web", "start", True),
+    ],
 )
 @simulated
-async def test_a_start_of_several_services_guards_the_database_before_its_turn(world: World, line, is_guarded) -> None:
+async def test_the_database_is_guarded_before_its_turn_to_start(world: World, stopped, line, is_guarded) -> None:
     guarded_at_start = []
 
     async def migrate(task) -> int:
@@ -311,7 +317,7 @@ async def test_a_start_of_several_services_guards_the_database_before_its_turn(w
     db = {"ports": ["5432:auto"], "depends_on": ["cache"]}  # so it starts after web, which depends on nothing
     compose(world, db=db, cache={}, web={"command": "sh migrate.sh"})
     await world.must("up -d")
-    await world.must("stop db cache web")
+    await world.must(f"stop db cache {stopped}")
     assert await guarded_ports(world) == []
     await world.must(line)
     assert guarded_at_start == [True, is_guarded]

@@ -104,7 +104,7 @@ class WrongServerWatch:
                 while True:
                     changed = self._changed.upcoming
                     self.update_ports()
-                    # Pause after the update and not before it, so that a guard begins before the new tasks start.
+                    # Pause after the update and not before it, because new tasks do not wait for a guard to begin.
                     await trio.sleep(TASK_BATCH_S)
                     await changed.wait()
 
