@@ -26,6 +26,7 @@ from swarmtui.health.troubles import (
     stopped_container_trouble,
     worst_first,
 )
+from swarmtui.objects.migrations import is_migration
 from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.account import SlotAccount
@@ -147,7 +148,8 @@ def find_troubles(
 ) -> tuple[Trouble, ...]:
     """Return the troubles of all services, worst first. Those of ports and frozen tasks need the `host`.
 
-    A migration (`names_to_complete`) is meant to exit, even if it has inherited the ports or the command of a server.
+    A migration is meant to exit, even if it has inherited the ports or the command of a server.
+    `migration_names` are those of a local cluster (`names_to_complete`). On a swarm, a label marks them.
     """
     troubles = []
     for verdict in verdicts:
@@ -156,11 +158,11 @@ def find_troubles(
         if host is not None and host.frozen_task_ids:
             verdict = replace(verdict, frozen=[task for task in verdict.tasks if task.id in host.frozen_task_ids])
         convergence = verdict.convergence
-        is_migration = verdict.service.name in migration_names
+        is_meant_to_exit = verdict.service.name in migration_names or is_migration(verdict.service)
         trouble = (
             verdict.trouble(now)
             or stopped_container_trouble(verdict.service, convergence)
-            or (None if is_migration else exited_server_trouble(verdict.service, convergence))
+            or (None if is_meant_to_exit else exited_server_trouble(verdict.service, convergence))
             or no_node_trouble(convergence)
         )
         if trouble is not None and is_swarm:

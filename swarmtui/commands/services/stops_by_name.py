@@ -21,8 +21,8 @@ class StopsByName:
         self._lock = trio.Lock()  # independent services start concurrently, and each must wait
         self._remaining = [service for service in to_start if service.stopped and service.stopped_by_name]
 
-    async def end(self) -> None:
-        """Have their ports guarded again. Call this before each start. Raises ClientError."""
+    async def guard_ports_again(self) -> None:
+        """Call this before each start. Raises ClientError."""
         async with self._lock:
             while self._remaining:
                 await end_stop_by_name(self._cluster, self._remaining[-1])

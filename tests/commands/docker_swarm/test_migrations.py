@@ -165,3 +165,10 @@ def test_a_migration_is_labelled_and_gets_no_health_check_from_its_image(shell, 
     assert of_migration["Healthcheck.Test"] == test
     assert (of_migration[f"Labels.{MIGRATION_LABEL}"], of_migration["Labels.team"]) == ("true", "shop")
     assert of_api.keys().isdisjoint({"Healthcheck.Test", f"Labels.{MIGRATION_LABEL}"})
+
+
+@pytest.mark.parametrize(("mark", "kinds"), [(labelled, []), (dict, [TroubleKind.EXITED])])
+def test_status_expects_a_labelled_migration_with_a_port_to_exit(mark, kinds):
+    completed = verdict(mark(service_json(RestartPolicy=NEVER, ports=PORTS)), [task("new", "complete", "shutdown")])
+    troubles = find_troubles([completed], None, 0, migration_names=(), is_swarm=True)
+    assert [trouble.kind for trouble in troubles] == kinds
