@@ -22,9 +22,9 @@ from swarmtui.commands.framework.follow_ups import (
     OpenReplay,
     WriteSkeleton,
 )
+from swarmtui.commands.framework.options.share import share_address
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.options.share import share_address
-from swarmtui.commands.selection.project import selecting_options
+from swarmtui.commands.workspace.selection.project import selecting_options
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.exception_groups import primary_error

@@ -17,10 +17,10 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenLesson
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.framework.request_log import RequestLog
-from swarmtui.commands.teaching.catalogue import find_lesson, load_tour
-from swarmtui.commands.teaching.own_cluster import lesson_cluster, with_fast_timings
-from swarmtui.commands.teaching.player import Player, RuleBroken
-from swarmtui.commands.teaching.referee import Referee
+from swarmtui.commands.local.teaching.catalogue import find_lesson, load_tour
+from swarmtui.commands.local.teaching.own_cluster import lesson_cluster, with_fast_timings
+from swarmtui.commands.local.teaching.player import Player, RuleBroken
+from swarmtui.commands.local.teaching.referee import Referee
 from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.grammar import UsageProblem, parse

@@ -21,8 +21,13 @@ from swarmtui.commands.framework.command import Arguments, Command, Context, Doc
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
-from swarmtui.commands.selection.project import ProjectNotStarted, describe_other_checkout, select, selecting_options
-from swarmtui.commands.selection.scopes import Scope, command_scope
+from swarmtui.commands.workspace.selection.project import (
+    ProjectNotStarted,
+    describe_other_checkout,
+    select,
+    selecting_options,
+)
+from swarmtui.commands.workspace.selection.scopes import Scope, command_scope
 from swarmtui.interpreter.execution import (
     command_pipes,
     internal_error_text,
@@ -41,8 +46,8 @@ from swarmtui.util.exception_groups import primary_error
 lazy from swarmtui.cli.follow_ups import run_follow_up
 lazy from swarmtui.commands.docker_swarm.dispatch import run_on_docker
 lazy from swarmtui.commands.framework.typed_words import hide_secrets, shell_line
-lazy from swarmtui.commands.selection.identity import command_intent, refuse_other_project
-lazy from swarmtui.commands.watch.actions import wait_for_project
+lazy from swarmtui.commands.local.watch.actions import wait_for_project
+lazy from swarmtui.commands.workspace.selection.identity import command_intent, refuse_other_project
 lazy from swarmtui.interpreter.stopped_cluster import accept_teardown, run_without_cluster
 
 if TYPE_CHECKING:

@@ -1,4 +1,4 @@
-"""The messages between `start` and the process that owns its temporary cluster, `swarmtui.commands.temporary`.
+"""The messages between `start` and the process that owns its temporary cluster, `swarmtui.commands.local.temporary`.
 
 The owner gets a `StartRequest` as its argument, and prints each reply as one line of JSON: any number of
 `StartWarning`s, and then `Started` or `OwnerFailed`. When its standard input has a byte or is closed, or the caller

@@ -1,6 +1,6 @@
 """`start`: runs a project on a temporary cluster and connects to it.
 
-A separate process, `swarmtui.commands.temporary`, creates and owns the cluster, so that it is removed even if the
+A separate process, `swarmtui.commands.local.temporary`, creates and owns the cluster, so that it is removed even if the
 caller is killed. `start_protocol` defines what the two say to each other.
 """
 
@@ -30,7 +30,7 @@ from swarmtui.program import command
 lazy from swarmtui.client.blocking import BlockingCluster
 lazy from swarmtui.client.health import last_output
 
-OWNER_MODULE = "swarmtui.commands.temporary"
+OWNER_MODULE = "swarmtui.commands.local.temporary"
 PROGRAM_VARIABLES = ("PATH", "VIRTUAL_ENV")
 
 

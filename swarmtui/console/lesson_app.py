@@ -20,8 +20,8 @@ from swarmtui.client import Cluster
 from swarmtui.client.discovery import read_manifest
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.request_log import latest_for_a_key
-from swarmtui.commands.teaching.player import Player, RuleBroken
-from swarmtui.commands.teaching.referee import Referee
+from swarmtui.commands.local.teaching.player import Player, RuleBroken
+from swarmtui.commands.local.teaching.referee import Referee
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import ERROR_SECONDS
 from swarmtui.console.actions.lesson_commands import LessonDispatcher, has_solution_notation, second_terminal_advice

@@ -5,7 +5,7 @@ from typing import Any
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.commands.query.inspect_json import service_spec_json
+from swarmtui.commands.cluster.query.inspect_json import service_spec_json
 from swarmtui.docker_swarm.spec_fields import Field, field_name, leaf_fields, value_text
 from swarmtui.objects.engine_options import SWARM_NAMES
 from swarmtui.objects.programs import TaskProgram, with_programs

@@ -7,6 +7,7 @@
     transport    connections through `docker system dial-stdio`, which `stdio_process` runs
     ssh/         one login for all the connections of an ssh context
     relay        lets a docker command use those connections, through a `private_socket`
+    api_server   serves HTTP as an engine does, with the requests and responses of `api_messages`
     errors       what can go wrong
     redaction    hides credentials, environment values and join tokens
     fields       reads Engine JSON in which any field may be missing

@@ -17,8 +17,8 @@ from swarmtui.commands.framework.output import CollectedOutput, Document, Item, 
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
-from swarmtui.commands.selection.project import select
-from swarmtui.commands.selection.scopes import Scope
+from swarmtui.commands.workspace.selection.project import select
+from swarmtui.commands.workspace.selection.scopes import Scope
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.execution import (

@@ -7,7 +7,7 @@ import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from swarmtui.commands.index import COMMON, GROUPS, INDEX, IndexedCommand, IndexedParameter, common_options
+from swarmtui.commands.framework.index import COMMON, GROUPS, INDEX, IndexedCommand, IndexedParameter, common_options
 from swarmtui.interpreter.completion_names import Completion, complete_names
 from swarmtui.interpreter.global_options import DOCKER_OPTIONS, GLOBAL_OPTIONS
 

@@ -5,7 +5,7 @@ They are the hidden and the renamed flags in docker/compose 5, cmd/compose/ and 
 
 from collections.abc import Mapping
 
-from swarmtui.commands.index import IndexedCommand, IndexedParameter
+from swarmtui.commands.framework.index import IndexedCommand, IndexedParameter
 
 IGNORED = "ignored"  # the name of the parameters that nothing reads
 

@@ -6,12 +6,12 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.framework.command import DELETED_DIRECTORY, Arguments, Command, Context, Place, ProjectOptions
+from swarmtui.commands.framework.options.project import FILE_OPTIONS
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.interpreter.grammar import Parsed
 from swarmtui.parsing.user_files import SLOW_WRITER_TIMEOUT_S, reading_pipes_once
-lazy from swarmtui.commands.query.confirmation import confirm_and_run
-lazy from swarmtui.commands.query.quorum_advice import with_quorum_advice
+lazy from swarmtui.commands.cluster.query.confirmation import confirm_and_run
+lazy from swarmtui.commands.cluster.query.quorum_advice import with_quorum_advice
 lazy from swarmtui.interpreter.job_advice import with_job_advice
 
 ERROR_LENGTH_MAX = 200  # characters

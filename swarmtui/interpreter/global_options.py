@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from swarmtui.commands.index import COMMON, IndexedParameter
+from swarmtui.commands.framework.index import COMMON, IndexedParameter
 from swarmtui.interpreter.compose_hidden import HIDDEN_GLOBAL_OPTIONS
 
 PROJECT_OPTIONS = (

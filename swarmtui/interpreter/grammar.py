@@ -12,7 +12,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
-from swarmtui.commands.index import INDEX, USE_DOCKER_COMMAND, IndexedCommand, IndexedParameter, common_options
+from swarmtui.commands.framework.index import (
+    INDEX,
+    USE_DOCKER_COMMAND,
+    IndexedCommand,
+    IndexedParameter,
+    common_options,
+)
 from swarmtui.interpreter.compose_alternatives import COMMANDS as COMPOSE_COMMANDS
 from swarmtui.interpreter.compose_alternatives import COMMANDS_ON_SWARM, find_alternative
 from swarmtui.interpreter.compose_hidden import IGNORED, with_hidden_options

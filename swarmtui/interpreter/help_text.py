@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from swarmtui.commands.index import GROUPS, INDEX, IndexedCommand, IndexedParameter, common_options
+from swarmtui.commands.framework.index import GROUPS, INDEX, IndexedCommand, IndexedParameter, common_options
 from swarmtui.interpreter.global_options import GLOBAL_OPTIONS
 
 if TYPE_CHECKING:

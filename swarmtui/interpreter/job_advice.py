@@ -1,12 +1,12 @@
 """Rewords "no such service" if the name is that of a manual job, which only the project's file knows."""
 
+from swarmtui.commands.cluster.query.targets import UnknownTarget
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, Reworded
-from swarmtui.commands.query.targets import UnknownTarget
-from swarmtui.commands.selection.project import select_files_of
+from swarmtui.commands.workspace.selection.project import select_files_of
 from swarmtui.util.errors import ExpectedError
-lazy from swarmtui.commands.loading.manual_jobs import describe_manual_job
-lazy from swarmtui.commands.loading.project import read_cluster_project
+lazy from swarmtui.commands.workspace.loading.manual_jobs import describe_manual_job
+lazy from swarmtui.commands.workspace.loading.project import read_cluster_project
 
 
 def with_job_advice(context: Context, raised: Exception) -> Exception:

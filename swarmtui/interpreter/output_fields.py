@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from swarmtui.commands.framework.command import Arguments, Command
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.interpreter.formats import Field, render_template
-lazy from swarmtui.commands.options.up import UpOptions
+lazy from swarmtui.commands.framework.options.up import UpOptions
 
 FAILURES_FIELD = "Failures"  # the terminal fills it with the errors that it has printed
 

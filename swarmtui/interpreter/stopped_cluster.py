@@ -10,22 +10,22 @@ from pathlib import Path
 
 import attrs
 
+from swarmtui.commands.cluster.logs.sources import resolve_sources
+from swarmtui.commands.cluster.logs.task_output import show_stored_logs
+from swarmtui.commands.cluster.query.targets import find_service
+from swarmtui.commands.cluster.query.views import fetch, fetch_view
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Item, Line, Note, Output
-from swarmtui.commands.logs.sources import resolve_sources
-from swarmtui.commands.logs.task_output import show_stored_logs
 from swarmtui.commands.machine.last_run import LastRun
-from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.query.targets import find_service
-from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.commands.verbs.cp import copy_files
 from swarmtui.commands.verbs.ps import run_ps
 from swarmtui.datadir.host_info import is_locked
 from swarmtui.engine.leftovers import node_engines
-lazy from swarmtui.commands.loading.project import read_project
 lazy from swarmtui.commands.machine.stopped_containers import remove_stopped_containers
 lazy from swarmtui.commands.verbs.rm import choose_services
+lazy from swarmtui.commands.workspace.loading.project import read_project
 
 _TEARDOWN = ("stop", "kill", "rm")
 

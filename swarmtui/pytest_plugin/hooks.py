@@ -8,7 +8,7 @@ import attrs
 import pytest
 
 from swarmtui.client import BlockingCluster, ClientError, StartFailed
-from swarmtui.commands.options.compose import parse_seconds
+from swarmtui.commands.framework.options.compose import parse_seconds
 from swarmtui.datadir.old_port_uses import OldPortUse
 from swarmtui.pytest_plugin.clusters import Clusters, RunningCluster, Settings
 from swarmtui.pytest_plugin.report import describe_misses, real_time, report_sections

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from swarmtui.client import connect
-from tests.commands.selection.idle_shell import make_cluster, project
+from tests.commands.workspace.selection.idle_shell import make_cluster, project
 
 
 def patch(monkeypatch: pytest.MonkeyPatch, *modules: str) -> None:

@@ -6,8 +6,8 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from swarmtui.commands.teaching.catalogue import find_lesson
-from swarmtui.commands.teaching.player import Player
+from swarmtui.commands.local.teaching.catalogue import find_lesson
+from swarmtui.commands.local.teaching.player import Player
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.modals.partition import Partition
 from tests.console.support.driver import press, settle, wait_for_dialog

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.teaching.catalogue import find_lesson
-from swarmtui.commands.teaching.player import Player, RuleBroken
+from swarmtui.commands.local.teaching.catalogue import find_lesson
+from swarmtui.commands.local.teaching.player import Player, RuleBroken
 from swarmtui.console.arrangement import NODES, WHAT_HAPPENED, WRITES, PaneNeeds
 from swarmtui.console.layouts import EVENTS, PANES, ScreenLayout
 from swarmtui.console.lesson_app import LessonApp, Sequel

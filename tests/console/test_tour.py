@@ -6,8 +6,8 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from swarmtui.cli.lesson import check_command
-from swarmtui.commands.teaching.catalogue import load_tour
-from swarmtui.commands.teaching.player import Player
+from swarmtui.commands.local.teaching.catalogue import load_tour
+from swarmtui.commands.local.teaching.player import Player
 from swarmtui.console.share.presenter import Share
 from swarmtui.console.tour_app import TourApp
 from tests.console.support.driver import press, resize

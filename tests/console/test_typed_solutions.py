@@ -7,8 +7,8 @@ from unittest.mock import AsyncMock
 import pytest
 from textual import events
 
-from swarmtui.commands.teaching.catalogue import find_lesson
-from swarmtui.commands.teaching.player import Player
+from swarmtui.commands.local.teaching.catalogue import find_lesson
+from swarmtui.commands.local.teaching.player import Player
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.panes.bars.command_line import CommandLine
 from swarmtui.console.panes.teaching.exercise_rows import help_labels, help_rows

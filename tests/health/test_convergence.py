@@ -2,7 +2,7 @@
 
 import attrs
 
-from swarmtui.commands.waiting.services import _build_progress
+from swarmtui.commands.cluster.waiting.services import _build_progress
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.troubles import diagnose_service

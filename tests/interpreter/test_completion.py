@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.client.discovery import default_cluster_parent
-from swarmtui.commands.index import INDEX
+from swarmtui.commands.framework.index import INDEX
 from swarmtui.commands.verbs.completion import SCRIPTS
 from swarmtui.interpreter.completion import FILE, Completion, completions, split_line
 from swarmtui.interpreter.completion_names import cluster_seems_running, complete_names, fetch_names

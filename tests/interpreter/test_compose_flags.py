@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from swarmtui.commands.index import INDEX, common_options
+from swarmtui.commands.framework.index import INDEX, common_options
 from swarmtui.interpreter.compose_alternatives import COMMANDS, OPTIONS
 from swarmtui.interpreter.global_options import BY_FLAG
 from swarmtui.interpreter.grammar import UsageProblem, parse, split_line

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 import trio.testing
 
-from swarmtui.commands.teaching.catalogue import find_lesson
+from swarmtui.commands.local.teaching.catalogue import find_lesson
 from swarmtui.host.answers import CallHandlers
 from swarmtui.lessons.syllabus import ORDER
 from tests.lessons.samples import exercise_with

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.cli.lesson import check_command
-from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged_lessons
+from swarmtui.commands.local.teaching.catalogue import find_lesson, load_tour, packaged_lessons
 from swarmtui.lessons import lesson_file
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.lessons.variables import LessonCondition, fill_placeholders

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.teaching.catalogue import find_lesson
+from swarmtui.commands.local.teaching.catalogue import find_lesson
 from swarmtui.lessons.needs import describe_needs
 from swarmtui.lessons.variables import LessonCondition
 from swarmtui.wire.host_calls import FaultReport

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.teaching.catalogue import find_lesson
+from swarmtui.commands.local.teaching.catalogue import find_lesson
 from swarmtui.lessons.lesson import Lesson
 from swarmtui.lessons.syllabus import ORDER
 from tests.docker_swarm.real_swarm import RealSwarm, SwarmNode, real_swarm

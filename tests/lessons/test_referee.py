@@ -7,9 +7,9 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.commands.teaching.catalogue import find_lesson
-from swarmtui.commands.teaching.player import STUDENT_POLL_INTERVAL_S, Player
-from swarmtui.commands.teaching.referee import GOALS_GRACE_S, Referee
+from swarmtui.commands.local.teaching.catalogue import find_lesson
+from swarmtui.commands.local.teaching.player import STUDENT_POLL_INTERVAL_S, Player
+from swarmtui.commands.local.teaching.referee import GOALS_GRACE_S, Referee
 from swarmtui.stretched_clock import StretchedClock
 
 

@@ -9,8 +9,8 @@ import pytest
 import trio
 
 from swarmtui.commands.framework.command import Risk
+from swarmtui.commands.local.teaching.catalogue import find_lesson
 from swarmtui.commands.registry import REGISTRY
-from swarmtui.commands.teaching.catalogue import find_lesson
 from swarmtui.lessons.syllabus import ORDER
 from tests.lessons.virtual_lesson import SOLVED, virtual_lesson
 from tests.system.virtual.world import World, simulated

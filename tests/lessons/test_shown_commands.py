@@ -8,8 +8,8 @@ import attrs
 import pytest
 
 from swarmtui.cli.lesson import check_command
-from swarmtui.commands.query.quorum_advice import RESTORE
-from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged_lessons
+from swarmtui.commands.cluster.query.quorum_advice import RESTORE
+from swarmtui.commands.local.teaching.catalogue import find_lesson, load_tour, packaged_lessons
 from swarmtui.console.actions.lesson_commands import second_terminal_advice
 from swarmtui.console.keys.commands import expand_short_form
 from swarmtui.interpreter.grammar import parse, split_line

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.cli.lesson import check_command
-from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged_lessons
+from swarmtui.commands.local.teaching.catalogue import find_lesson, load_tour, packaged_lessons
 from swarmtui.lessons.course import Course, Page, Turn
 from swarmtui.lessons.syllabus import ORDER
 

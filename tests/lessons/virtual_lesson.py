@@ -13,11 +13,11 @@ from swarmtui.cli.lesson import run_command
 from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.output import CollectedOutput
-from swarmtui.commands.teaching import visitor
-from swarmtui.commands.teaching.catalogue import find_lesson
-from swarmtui.commands.teaching.own_cluster import start_cluster
-from swarmtui.commands.teaching.player import Player, RuleBroken
-from swarmtui.commands.teaching.referee import Referee
+from swarmtui.commands.local.teaching import visitor
+from swarmtui.commands.local.teaching.catalogue import find_lesson
+from swarmtui.commands.local.teaching.own_cluster import start_cluster
+from swarmtui.commands.local.teaching.player import Player, RuleBroken
+from swarmtui.commands.local.teaching.referee import Referee
 from swarmtui.lessons.lesson import Lesson, LessonStep
 from tests.system.virtual.machine import VirtualMachine
 from tests.system.virtual.tasks import TaskProcess

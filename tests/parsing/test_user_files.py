@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.selection.variables import read_dot_env
+from swarmtui.commands.workspace.selection.variables import read_dot_env
 from swarmtui.parsing import user_files
 from swarmtui.parsing.user_files import read_user_file, reading_pipes_once
 

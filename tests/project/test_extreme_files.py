@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.loading.cluster_files import Choice, read_project_files, read_project_texts
-from swarmtui.commands.selection.resolved import ResolvedProject
-from swarmtui.commands.selection.variables import EnvFiles
-from swarmtui.commands.teaching.catalogue import packaged_lessons
+from swarmtui.commands.local.teaching.catalogue import packaged_lessons
+from swarmtui.commands.workspace.loading.cluster_files import Choice, read_project_files, read_project_texts
+from swarmtui.commands.workspace.selection.resolved import ResolvedProject
+from swarmtui.commands.workspace.selection.variables import EnvFiles
 from swarmtui.console.theming import BrokenTheme, parse_theme
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.objects.encoding.codec import encode

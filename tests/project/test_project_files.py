@@ -54,7 +54,7 @@ def test_an_empty_service_is_reported_as_missing_its_command() -> None:
 
 @pytest.mark.slow
 def test_the_yaml_library_is_not_imported_at_startup() -> None:
-    program = "import sys, swarmtui.commands.up.bring_up; sys.exit('ruamel.yaml' in sys.modules)"
+    program = "import sys, swarmtui.commands.local.up.bring_up; sys.exit('ruamel.yaml' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0
 
 

@@ -20,7 +20,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.selection.files import PROJECT_FILES
+from swarmtui.commands.workspace.selection.files import PROJECT_FILES
 from tests.support.real_engine.current_engine import STORE_VARIABLE
 
 ROOT = Path(__file__).parents[2]

@@ -1,6 +1,6 @@
 """Serves the swarm part of the Docker Engine API for `swarmtui docker`, as an ordinary client of the cluster.
 
-listener, server, messages    the socket, HTTP, and requests and responses
+listener                      the socket; `swarmtui.docker_swarm.api_server` speaks HTTP on it
 routes                        which handler answers a request, and the status of each error
 reads                         reading, finding and filtering objects
 system, swarm, nodes, services, tasks, logs, secrets, networks, events    the handlers

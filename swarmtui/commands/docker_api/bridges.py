@@ -4,10 +4,10 @@ from functools import partial
 
 import trio
 
-from swarmtui.commands.docker_api.messages import ApiError
+from swarmtui.commands.cluster.resources.cluster_networks import Network
+from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.resources.cluster_networks import Network
-from swarmtui.commands.resources.declared_volumes import ask_engine
+from swarmtui.docker_swarm.api_messages import ApiError
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER
 from swarmtui.engine.networks import find_by_name

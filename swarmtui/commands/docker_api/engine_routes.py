@@ -18,16 +18,16 @@ import trio
 
 from swarmtui.agent.containers.cleanup import record_engine
 from swarmtui.agent.containers.cluster_lock import cluster_lock
+from swarmtui.commands.cluster.resources.cluster_networks import Network, cluster_networks
+from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
 from swarmtui.commands.docker_api.logs import task_logs
-from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, Forward, HttpRequest, Json, StreamedResponse
 from swarmtui.commands.docker_api.posted_volumes import name_for_container, refuse_short_name
 from swarmtui.commands.docker_api.reads import read_tables
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.interactive.one_off import first_node_environment
-from swarmtui.commands.resources.cluster_networks import Network, cluster_networks
-from swarmtui.commands.resources.declared_volumes import ask_engine
+from swarmtui.docker_swarm.api_messages import VERSION_PREFIX, ApiError, Forward, HttpRequest, Json, StreamedResponse
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.engine.address import NoEngine, find_engine, unreachable_text
 from swarmtui.engine.api import EngineRefused

@@ -10,9 +10,9 @@ import attrs
 import msgspec
 import trio
 
-from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json, Send, StreamedResponse
+from swarmtui.commands.cluster.query.filters import Match, apply_filters, label_matches
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.filters import Match, apply_filters, label_matches
+from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Json, Send, StreamedResponse
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Config, Node, Secret, Service
 from swarmtui.objects.specs import replicas_of

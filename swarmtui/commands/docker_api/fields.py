@@ -6,7 +6,7 @@ names to shapes. The type `dict` stands for a mapping of strings, and a `range` 
 
 from typing import Any
 
-from swarmtui.commands.docker_api.messages import ApiError, Json
+from swarmtui.docker_swarm.api_messages import ApiError, Json
 
 COUNT = range(2**63)
 INTEGER = range(-(2**63), 2**63)

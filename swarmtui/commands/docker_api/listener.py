@@ -10,9 +10,9 @@ import trio
 
 from swarmtui.commands.docker_api.engine_routes import is_upload
 from swarmtui.commands.docker_api.routes import route_request, to_api_error
-from swarmtui.commands.docker_api.server import ApiConnection
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.docker_swarm.api_server import ApiConnection
 from swarmtui.engine.address import OWN_API_PREFIX
 from swarmtui.util import local_sockets
 

@@ -5,15 +5,15 @@ import struct
 import attrs
 import trio
 
-from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Send, StreamedResponse
+from swarmtui.commands.cluster.logs.lines import parse_tail
+from swarmtui.commands.cluster.logs.task_output import LOG_OPTIONS, show_logs
+from swarmtui.commands.cluster.query.inspect_json import format_api_time
+from swarmtui.commands.cluster.query.targets import TargetKind
 from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import Document, Item
-from swarmtui.commands.logs.lines import parse_tail
-from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
-from swarmtui.commands.query.inspect_json import format_api_time
-from swarmtui.commands.query.targets import TargetKind
+from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Send, StreamedResponse
 
 UNSENT_BYTES_MAX = 64 * 1024 * 1024
 STDOUT = 1

@@ -1,8 +1,8 @@
 """Converts a network, and the tasks on it, to the JSON that Docker's clients expect."""
 
-from swarmtui.commands.docker_api.messages import Json
-from swarmtui.commands.query.views import TableSnapshot
-from swarmtui.commands.resources.cluster_networks import Network, service_using
+from swarmtui.commands.cluster.query.views import TableSnapshot
+from swarmtui.commands.cluster.resources.cluster_networks import Network, service_using
+from swarmtui.docker_swarm.api_messages import Json
 from swarmtui.engine.networks import without_empty_values
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.manifest import Manifest

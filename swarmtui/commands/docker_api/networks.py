@@ -11,15 +11,8 @@ from http import HTTPStatus
 import msgspec
 
 from swarmtui.client.errors import Conflict
-from swarmtui.commands.docker_api.bridges import remove_bridge
-from swarmtui.commands.docker_api.fields import NETWORK, split_known_fields
-from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json, Response
-from swarmtui.commands.docker_api.network_json import INGRESS, members_json, network_json
-from swarmtui.commands.docker_api.reads import find_object, read_tables
-from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.filters import Match, apply_filters, label_matches
-from swarmtui.commands.resources.cluster_networks import (
+from swarmtui.commands.cluster.query.filters import Match, apply_filters, label_matches
+from swarmtui.commands.cluster.resources.cluster_networks import (
     KEY_PREFIX,
     SHORT_ID_LENGTH,
     Network,
@@ -27,7 +20,14 @@ from swarmtui.commands.resources.cluster_networks import (
     parse_network,
     service_using,
 )
-from swarmtui.commands.resources.declared_volumes import ask_engine
+from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
+from swarmtui.commands.docker_api.bridges import remove_bridge
+from swarmtui.commands.docker_api.fields import NETWORK, split_known_fields
+from swarmtui.commands.docker_api.network_json import INGRESS, members_json, network_json
+from swarmtui.commands.docker_api.reads import find_object, read_tables
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
+from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Json, Response
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER

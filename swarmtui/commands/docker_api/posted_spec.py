@@ -6,11 +6,11 @@ from http import HTTPStatus
 
 import attrs
 
+from swarmtui.commands.cluster.resources.cluster_networks import Network
 from swarmtui.commands.docker_api.fields import service_shape, split_known_fields
-from swarmtui.commands.docker_api.messages import ApiError, Json
 from swarmtui.commands.docker_api.networks import find_network
 from swarmtui.commands.docker_api.service_json import LOG_OPTIONS
-from swarmtui.commands.resources.cluster_networks import Network
+from swarmtui.docker_swarm.api_messages import ApiError, Json
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.objects.constraints import check_constraint, is_label_key
 from swarmtui.objects.fixed_ports import why_limited_to_one_task

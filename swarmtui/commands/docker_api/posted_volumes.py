@@ -7,12 +7,12 @@ from http import HTTPStatus
 
 import attrs
 
-from swarmtui.commands.docker_api.messages import ApiError
+from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
 from swarmtui.commands.docker_api.volume_choice import InEngine, choose_volume
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.datadir.markers.kept_volumes import keep_volume
+from swarmtui.docker_swarm.api_messages import ApiError
 from swarmtui.engine.api import Engine
 from swarmtui.engine.named_volumes import find_volume, is_named_volume
 from swarmtui.objects.manifest import Manifest

@@ -6,10 +6,10 @@ from http import HTTPStatus
 from typing import Protocol
 
 from swarmtui.client.errors import Conflict
-from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json
+from swarmtui.commands.cluster.query.inspect_json import to_api_json
+from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.inspect_json import to_api_json
-from swarmtui.commands.query.views import TableSnapshot, fetch
+from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Json
 from swarmtui.objects.records import Record
 
 

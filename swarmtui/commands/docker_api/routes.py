@@ -21,7 +21,9 @@ from swarmtui.commands.docker_api import (
     system,
     tasks,
 )
-from swarmtui.commands.docker_api.messages import (
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
+from swarmtui.docker_swarm.api_messages import (
     API_VERSION_MIN,
     VERSION_PREFIX,
     ApiError,
@@ -30,8 +32,6 @@ from swarmtui.commands.docker_api.messages import (
     Response,
     StreamedResponse,
 )
-from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.output import Note
 from swarmtui.objects.operations import Verdict
 from swarmtui.util.errors import ExpectedError
 from swarmtui.version import OLDER, compare_versions

@@ -6,12 +6,12 @@ from http import HTTPStatus
 
 import attrs
 
+from swarmtui.commands.cluster.query.filters import Match, apply_filters, label_matches
+from swarmtui.commands.cluster.resources.secrets import require_same_value, value_store
 from swarmtui.commands.docker_api.fields import VALUE, split_known_fields
-from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Response
 from swarmtui.commands.docker_api.reads import check_version, find_object, read_tables, versioned_json
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.filters import Match, apply_filters, label_matches
-from swarmtui.commands.resources.secrets import require_same_value, value_store
+from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Response
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Config, Secret
 from swarmtui.objects.secret_references import newest_by_name

@@ -4,11 +4,11 @@ from collections.abc import Collection, Iterable, Sequence
 
 import attrs
 
+from swarmtui.commands.cluster.query.inspect_json import format_api_time, service_spec_json, task_spec_json
+from swarmtui.commands.cluster.resources.cluster_networks import task_networks
 from swarmtui.commands.docker_api.fields import service_shape, split_known_fields, task_shape
-from swarmtui.commands.docker_api.messages import Json
 from swarmtui.commands.docker_api.reads import versioned_json
-from swarmtui.commands.query.inspect_json import format_api_time, service_spec_json, task_spec_json
-from swarmtui.commands.resources.cluster_networks import task_networks
+from swarmtui.docker_swarm.api_messages import Json
 from swarmtui.objects.counting import docker_replica_counts
 from swarmtui.objects.jobs import is_run_requested, job_status_of, run_progress
 from swarmtui.objects.manifest import Manifest

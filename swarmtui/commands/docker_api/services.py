@@ -6,7 +6,11 @@ from http import HTTPStatus
 import attrs
 
 from swarmtui.client.changes import roll_back
-from swarmtui.commands.docker_api.messages import ApiError, HttpRequest, Json, Response
+from swarmtui.commands.cluster.query.filters import SERVICE_FILTERS, apply_filters
+from swarmtui.commands.cluster.query.inspect_json import with_defaults
+from swarmtui.commands.cluster.query.views import TableSnapshot
+from swarmtui.commands.cluster.services.port_ranges import with_chosen_ports
+from swarmtui.commands.cluster.services.renew import change_and_renew
 from swarmtui.commands.docker_api.networks import all_networks
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, requested_runtime
 from swarmtui.commands.docker_api.posted_volumes import with_chosen_volumes
@@ -15,11 +19,7 @@ from swarmtui.commands.docker_api.service_json import idle_reason, service_json,
 from swarmtui.commands.docker_api.spec_patch import patch_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.ports.ranges import with_chosen_ports
-from swarmtui.commands.query.filters import SERVICE_FILTERS, apply_filters
-from swarmtui.commands.query.inspect_json import with_defaults
-from swarmtui.commands.query.views import TableSnapshot
-from swarmtui.commands.services.renew import change_and_renew
+from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Json, Response
 from swarmtui.docker_swarm.validation import service_refusals
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.identifiers import random_service_name

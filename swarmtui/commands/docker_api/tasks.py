@@ -2,13 +2,13 @@
 
 from collections.abc import Mapping
 
-from swarmtui.commands.docker_api.messages import HttpRequest, Json, Response
+from swarmtui.commands.cluster.query.filters import Match, apply_filters, label_matches, task_filters
+from swarmtui.commands.cluster.query.inspect_json import to_api_json
+from swarmtui.commands.cluster.query.views import TableSnapshot
 from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.docker_api.service_json import template_json
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.filters import Match, apply_filters, label_matches, task_filters
-from swarmtui.commands.query.inspect_json import to_api_json
-from swarmtui.commands.query.views import TableSnapshot
+from swarmtui.docker_swarm.api_messages import HttpRequest, Json, Response
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Node, Service, Task

@@ -2,12 +2,12 @@
 
 import shlex
 
+from swarmtui.commands.cluster.query.running_task import enterable_tasks
+from swarmtui.commands.cluster.query.targets import NodeTarget, TargetKind, TaskTarget, has_process, node_names, resolve
 from swarmtui.commands.docker_swarm.docker_cli import docker_command_line
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.query.running_task import enterable_tasks
-from swarmtui.commands.query.targets import NodeTarget, TargetKind, TaskTarget, has_process, node_names, resolve
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import NoSwarmLeader
 

@@ -6,12 +6,12 @@ from collections.abc import Callable
 import attrs
 import trio
 
+from swarmtui.commands.cluster.query.event_lines import EVENT_FILTER, event_filter, event_line
+from swarmtui.commands.cluster.query.filters import has_filter
+from swarmtui.commands.cluster.query.time_span import requested_span
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Document, Note
-from swarmtui.commands.query.event_lines import EVENT_FILTER, event_filter, event_line
-from swarmtui.commands.query.filters import has_filter
-from swarmtui.commands.query.time_span import requested_span
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.poller import PollResult, PollState, SwarmPoller
 from swarmtui.objects.events import EVENT_KINDS, Event

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from swarmtui.commands.docker_swarm.confirmation import needs_confirmation
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.options.risk import ACCEPT_RISK, Hazard
+from swarmtui.commands.framework.options.risk import ACCEPT_RISK, Hazard
 
 
 def review_hazards(context: Context, arguments: Arguments, hazards: Sequence[Hazard]) -> list[str]:

@@ -4,13 +4,13 @@ from typing import Any
 
 import attrs
 
+from swarmtui.commands.cluster.query.listing_options import look_up_all, report_missing
+from swarmtui.commands.cluster.query.listings import manager_status
+from swarmtui.commands.cluster.query.pretty import pretty_node, pretty_service
+from swarmtui.commands.cluster.query.targets import find_node, find_service, resolve_node
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Inspection
-from swarmtui.commands.query.listing_options import look_up_all, report_missing
-from swarmtui.commands.query.listings import manager_status
-from swarmtui.commands.query.pretty import pretty_node, pretty_service
-from swarmtui.commands.query.targets import find_node, find_service, resolve_node
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.objects.records import Node, Service

@@ -8,18 +8,18 @@ from contextlib import suppress
 import trio
 from msgspec import Struct
 
+from swarmtui.commands.cluster.logs.lines import LinePrinter, LogRequest
+from swarmtui.commands.cluster.logs.merging import LiveMerger
+from swarmtui.commands.cluster.logs.sources import LogSource, left_out_task_ids, make_source, with_stacks_expanded
+from swarmtui.commands.cluster.logs.task_output import UNTIL_GRACE_S
+from swarmtui.commands.cluster.query.targets import EVERY_KIND, TargetKind, TaskTarget, node_names, resolve
+from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import SomeFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.logs.lines import LinePrinter, LogRequest
-from swarmtui.commands.logs.merging import LiveMerger
-from swarmtui.commands.logs.sources import LogSource, left_out_task_ids, make_source, with_stacks_expanded
-from swarmtui.commands.logs.task_output import UNTIL_GRACE_S
-from swarmtui.commands.query.targets import EVERY_KIND, TargetKind, TaskTarget, node_names, resolve
-from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.logs import STDOUT, LogGap, SwarmLogLine, follow_logs, open_logs, why_unreadable
 from swarmtui.objects.counting import down_nodes

@@ -10,7 +10,7 @@ from swarmtui.commands.docker_swarm.volumes.survey import review_losses, survey_
 from swarmtui.commands.docker_swarm.volumes.writing import describe_pins, find_unpinnable, write_labels, write_pins
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.effects import TargetView
-from swarmtui.commands.options.risk import Hazard
+from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.volume_pins import with_constraints, with_pins

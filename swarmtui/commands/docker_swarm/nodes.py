@@ -8,6 +8,10 @@ import attrs
 import msgspec
 import trio
 
+from swarmtui.commands.cluster.query.drain_losses import drain_warnings
+from swarmtui.commands.cluster.query.targets import find_node, resolve_node
+from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
+from swarmtui.commands.cluster.waiting import empty_nodes
 from swarmtui.commands.docker_swarm.confirmation import confirm
 from swarmtui.commands.docker_swarm.hazards import review_hazards
 from swarmtui.commands.docker_swarm.moves import (
@@ -32,12 +36,8 @@ from swarmtui.commands.framework.effects import (
 )
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.options import node as node_options
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.options import node as node_options
-from swarmtui.commands.query.drain_losses import drain_warnings
-from swarmtui.commands.query.targets import find_node, resolve_node
-from swarmtui.commands.query.views import TableSnapshot, fetch
-from swarmtui.commands.waiting import empty_nodes
 from swarmtui.docker_swarm.changes import SwarmChange, begin_change
 from swarmtui.docker_swarm.client import filters
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, SwarmRefused

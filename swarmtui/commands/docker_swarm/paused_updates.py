@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from swarmtui.commands.options.risk import Hazard
+from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.health.verdict import ServiceVerdict, judge_services
 from swarmtui.objects.records import Service

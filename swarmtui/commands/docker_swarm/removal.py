@@ -7,6 +7,9 @@ from typing import Any
 
 import trio
 
+from swarmtui.commands.cluster.query.stacks import empty_stack_error
+from swarmtui.commands.cluster.query.targets import find_service
+from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.docker_swarm.confirmation import confirm
 from swarmtui.commands.docker_swarm.volumes.mounts import volumes_to_pin
 from swarmtui.commands.docker_swarm.volumes.pins import PinPlan, plan_pins
@@ -17,9 +20,6 @@ from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.query.targets import find_service
-from swarmtui.commands.query.views import fetch
-from swarmtui.commands.stack.removal import empty_stack_error
 from swarmtui.docker_swarm.client import filters
 from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.docker_swarm.records import read_task_state

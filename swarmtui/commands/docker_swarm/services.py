@@ -8,6 +8,9 @@ from functools import partial
 
 import attrs
 
+from swarmtui.commands.cluster.query.target_effects import rollback_effect, scale_effect, update_effect
+from swarmtui.commands.cluster.query.targets import ServiceTarget, find_service, resolve
+from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.docker_swarm.confirmation import confirm, make_effects_callback
 from swarmtui.commands.docker_swarm.deploy.images import find_login
 from swarmtui.commands.docker_swarm.docker_advice import advised_command
@@ -28,13 +31,10 @@ from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.options.risk import Hazard
+from swarmtui.commands.framework.options.scale import REPLICAS, SCALES
+from swarmtui.commands.framework.options.update import changed_options, refuse_changes_with_rollback
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.options.risk import Hazard
-from swarmtui.commands.options.scale import REPLICAS, SCALES
-from swarmtui.commands.options.update import changed_options, refuse_changes_with_rollback
-from swarmtui.commands.query.target_effects import rollback_effect, scale_effect, update_effect
-from swarmtui.commands.query.targets import ServiceTarget, find_service, resolve
-from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.changes import SwarmChange, begin_change
 from swarmtui.docker_swarm.redaction import redacted_error
 from swarmtui.engine.registry_login import image_registry

@@ -5,13 +5,9 @@ from collections.abc import Sequence
 import attrs
 import trio
 
-from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.effects import TargetView
-from swarmtui.commands.framework.output import Listing, Note, Row
-from swarmtui.commands.logs.sources import with_stacks_expanded
-from swarmtui.commands.query.listing_options import NO_TRUNC
-from swarmtui.commands.query.stats_rows import (
+from swarmtui.commands.cluster.logs.sources import with_stacks_expanded
+from swarmtui.commands.cluster.query.listing_options import NO_TRUNC
+from swarmtui.commands.cluster.query.stats_rows import (
     COLUMNS,
     NO_FIGURE,
     SAMPLE_INTERVAL_S,
@@ -19,7 +15,11 @@ from swarmtui.commands.query.stats_rows import (
     task_fields,
     usage_figures,
 )
-from swarmtui.commands.query.targets import node_names
+from swarmtui.commands.cluster.query.targets import node_names
+from swarmtui.commands.docker_swarm.reader import read_view
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.effects import TargetView
+from swarmtui.commands.framework.output import Listing, Note, Row
 from swarmtui.docker_swarm.poller import PollResult, PollState, SwarmPoller
 from swarmtui.docker_swarm.split_check import LOGIN_INTERVAL_S
 from swarmtui.docker_swarm.usage import SamplingPace, UsageSampler

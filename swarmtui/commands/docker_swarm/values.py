@@ -1,9 +1,9 @@
 """`secret ls` and `config ls` on a Docker swarm."""
 
+from swarmtui.commands.cluster.query.listing_options import FILTER
+from swarmtui.commands.cluster.query.value_listing import select_values, value_listing
+from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.query.listing_options import FILTER
-from swarmtui.commands.query.value_listing import select_values, value_listing
-from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.records import read_value
 

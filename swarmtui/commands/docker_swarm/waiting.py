@@ -6,10 +6,10 @@ from http import HTTPStatus
 
 import trio
 
+from swarmtui.commands.cluster.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, Output
-from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSwarmLeader, SwarmError, SwarmRefused, SwarmUnreachable
 from swarmtui.health.notes import describe_new_tasks
 from swarmtui.health.swarm_advice import paused_swarm_update_advice, with_swarm_advice

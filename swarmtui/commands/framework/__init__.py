@@ -12,5 +12,7 @@ machine_api        the interface to this machine's files and processes
 effects            predicts and describes the effect of a command on the quorum
 request_log        records a client's requests for lessons
 for_each           runs a command on several targets; `concurrently` runs several calls at once
+options/           options that several commands share
+index              a precomputed list of all commands, for help and completion
 docker_text        formats values as Docker does
 """

@@ -4,6 +4,7 @@ Commands reach most of this through `machine.ThisMachine`, which tests replace w
 
     early_host, start_host                    start the host
     shutdown, force_down, deleted_cluster     stop it: normally, if it does not answer, or if its directory is gone
+    down_progress, forced_kills               the progress lines of `down`, and the tasks that it had to kill
     child, docker_command                     run a program, or the docker command
     docker_steps                              runs a docker command whose output is for the user
     docker_logins                             passes DOCKER_AUTH_CONFIG to the docker command

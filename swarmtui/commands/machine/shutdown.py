@@ -10,8 +10,8 @@ import trio
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note, Output, cluster_line
-from swarmtui.commands.progress.forced_kills import warning_of_kills
-from swarmtui.commands.progress.stopping import DownProgress
+from swarmtui.commands.machine.down_progress import DownProgress
+from swarmtui.commands.machine.forced_kills import warning_of_kills
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.datadir.markers.exited import clear_exited_marker

@@ -3,11 +3,11 @@
 import contextlib
 
 from swarmtui.client.errors import ClientError
+from swarmtui.commands.cluster.query.running_task import TARGET, locate_task
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag, option
 from swarmtui.commands.framework.errors import FailedWith, OutputLost
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.framework.signals import raising_on_signal
-from swarmtui.commands.query.running_task import TARGET, locate_task
 from swarmtui.objects.records import Task
 from swarmtui.util.screen_text import one_line
 lazy from swarmtui.commands.machine.container_commands import attach_container

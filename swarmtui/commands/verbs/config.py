@@ -1,8 +1,8 @@
 """`config`: validate the project and print it. `config create` and its siblings are in `secret`."""
 
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
-from swarmtui.commands.options.project import FILE_OPTIONS
-lazy from swarmtui.commands.loading.project_config import show_config
+from swarmtui.commands.framework.options.project import FILE_OPTIONS
+lazy from swarmtui.commands.workspace.loading.project_config import show_config
 
 
 async def run_config(context: Context, arguments: Arguments) -> None:

@@ -3,9 +3,9 @@
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.follow_ups import OpenConsole, OpenDockerConsole
-from swarmtui.commands.options.share import SHARE_OPTIONS
-from swarmtui.commands.selection.project import select
-from swarmtui.commands.selection.scopes import SCOPES
+from swarmtui.commands.framework.options.share import SHARE_OPTIONS
+from swarmtui.commands.workspace.selection.project import select
+from swarmtui.commands.workspace.selection.scopes import SCOPES
 
 
 def _require_screen(context: Context) -> None:

@@ -12,13 +12,13 @@ from pathlib import Path
 import trio
 
 from swarmtui.agent.task.stored_paths import resolve_path
+from swarmtui.commands.cluster.query.running_task import locate_task, replica_name, running_tasks
+from swarmtui.commands.cluster.query.targets import TargetKind, has_process, resolve, tasks_of
+from swarmtui.commands.cluster.query.views import fetch_view
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
+from swarmtui.commands.framework.options.compose import REPLICA
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine
-from swarmtui.commands.options.compose import REPLICA
-from swarmtui.commands.query.running_task import locate_task, replica_name, running_tasks
-from swarmtui.commands.query.targets import TargetKind, has_process, resolve, tasks_of
-from swarmtui.commands.query.views import fetch_view
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.task_calls import TaskSurroundings

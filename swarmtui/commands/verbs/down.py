@@ -3,10 +3,10 @@
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import YES, Arguments, Command, Context, Needs, Risk, flag, option
+from swarmtui.commands.framework.options.compose import REMOVE_ORPHANS, SERVICES, TIMEOUT
 from swarmtui.commands.framework.typed_command import TypedCommand
-from swarmtui.commands.options.compose import REMOVE_ORPHANS, SERVICES, TIMEOUT
-lazy from swarmtui.commands.down.bring_down import bring_down
-lazy from swarmtui.commands.down.plan import DownOptions
+lazy from swarmtui.commands.local.down.bring_down import bring_down
+lazy from swarmtui.commands.local.down.plan import DownOptions
 
 
 async def run_down(context: Context, arguments: Arguments) -> None:

@@ -2,10 +2,10 @@
 
 import attrs
 
+from swarmtui.commands.cluster.query.event_lines import EVENT_FILTER, event_filter, event_line
+from swarmtui.commands.cluster.query.time_span import SINCE, UNTIL, requested_span
 from swarmtui.commands.framework.command import Arguments, Command, Context, flag
 from swarmtui.commands.framework.output import Document
-from swarmtui.commands.query.event_lines import EVENT_FILTER, event_filter, event_line
-from swarmtui.commands.query.time_span import SINCE, UNTIL, requested_span
 from swarmtui.objects.events import EVENT_KINDS
 lazy from swarmtui.commands.docker_swarm import events
 

@@ -4,14 +4,14 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from swarmtui.commands.cluster.query.running_task import TARGET, locate_task, replica_name
 from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
+from swarmtui.commands.framework.options.compose import REPLICA
+from swarmtui.commands.framework.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.local.ports.moved.old_addresses import describe_typed_ports
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exec_variables
-from swarmtui.commands.options.compose import REPLICA
-from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal
-from swarmtui.commands.ports.moved.old_addresses import describe_typed_ports
-from swarmtui.commands.query.running_task import TARGET, locate_task, replica_name
 from swarmtui.commands.verbs.lock import LOCK_VARIABLE
 from swarmtui.commands.verbs.run import VARIABLES, env_overrides, refuse_variable_as_name
 from swarmtui.datadir.markers.moved_ports import read_port_table

@@ -8,14 +8,14 @@ import attrs
 import trio
 
 from swarmtui.client.errors import ClientError
+from swarmtui.commands.cluster.query.event_lines import event_line
+from swarmtui.commands.cluster.query.targets import NodeTarget, ServiceTarget, TaskTarget, node_names, resolve
+from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, positional
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Document
-from swarmtui.commands.query.event_lines import event_line
-from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, TaskTarget, node_names, resolve
-from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.explain.cluster import explain_cluster
 from swarmtui.explain.elections import explain_term

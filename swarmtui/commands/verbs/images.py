@@ -7,16 +7,22 @@ from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Parameter, Risk, Run, flag, option
 from swarmtui.commands.framework.docker_text import human_bytes
+from swarmtui.commands.framework.options.compose import SERVICES, parse_pull_policy
+from swarmtui.commands.framework.options.project import FILE_OPTIONS
+from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Column, Listing, Note, Row
-from swarmtui.commands.images.build import tagged_image, with_built_images
-from swarmtui.commands.images.pull_policy import never_pulled_images
-from swarmtui.commands.images.transfer import built_images, local_images, pull_images, run_docker_per_image, used_images
-from swarmtui.commands.loading.project import load_project, read_project
+from swarmtui.commands.local.images.build import tagged_image, with_built_images
+from swarmtui.commands.local.images.pull_policy import never_pulled_images
+from swarmtui.commands.local.images.transfer import (
+    built_images,
+    local_images,
+    pull_images,
+    run_docker_per_image,
+    used_images,
+)
 from swarmtui.commands.machine.docker_command import docker_output
-from swarmtui.commands.options.compose import SERVICES, parse_pull_policy
-from swarmtui.commands.options.project import FILE_OPTIONS
-from swarmtui.commands.options.up import UpOptions
-lazy from swarmtui.commands.images.unused_pins import replace_unused_pins
+from swarmtui.commands.workspace.loading.project import load_project, read_project
+lazy from swarmtui.commands.local.images.unused_pins import replace_unused_pins
 
 COLUMNS = (Column("SERVICE", "Service"), Column("IMAGE", "Image"), Column("IMAGE ID", "ID"), Column("SIZE", "Size"))
 QUIET = flag("-q --quiet", "Hide the progress")

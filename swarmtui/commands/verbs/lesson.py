@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, flag, positional
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenLesson
+from swarmtui.commands.framework.options.share import SHARE_OPTIONS
 from swarmtui.commands.framework.output import Column, Document, Listing, Note, Row
-from swarmtui.commands.options.share import SHARE_OPTIONS
 from swarmtui.lessons.progress import finished_lessons, first_unfinished
 from swarmtui.lessons.syllabus import PART_OF_LESSON
-lazy from swarmtui.commands.teaching.catalogue import find_lesson, lesson_text, packaged_lessons
+lazy from swarmtui.commands.local.teaching.catalogue import find_lesson, lesson_text, packaged_lessons
 
 if TYPE_CHECKING:
     from swarmtui.lessons.lesson import Lesson, LessonStep

@@ -6,6 +6,9 @@ cluster then completes the change by itself, even across leader changes.
 
 from collections.abc import Callable
 
+from swarmtui.commands.cluster.query.target_effects import demote_effect, node_removal_effect, promote_effect
+from swarmtui.commands.cluster.query.targets import UnknownTarget, resolve_node
+from swarmtui.commands.cluster.query.views import fetch_view
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -21,13 +24,10 @@ from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.options.node import AVAILABILITY, ROLE_TIMEOUT, parse_address
+from swarmtui.commands.framework.options.risk import ACCEPT_RISK
+from swarmtui.commands.framework.options.service import enum_parser, parse_label
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.options.node import AVAILABILITY, ROLE_TIMEOUT, parse_address
-from swarmtui.commands.options.risk import ACCEPT_RISK
-from swarmtui.commands.options.service import enum_parser, parse_label
-from swarmtui.commands.query.target_effects import demote_effect, node_removal_effect, promote_effect
-from swarmtui.commands.query.targets import UnknownTarget, resolve_node
-from swarmtui.commands.query.views import fetch_view
 from swarmtui.objects.notations import check_name
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole

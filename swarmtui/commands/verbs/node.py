@@ -7,6 +7,26 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.client.changes import change_spec
+from swarmtui.commands.cluster.query.drain_losses import drain_warnings
+from swarmtui.commands.cluster.query.filters import NODE_FILTERS, apply_filters
+from swarmtui.commands.cluster.query.inspect_json import manager_fields, to_api_json
+from swarmtui.commands.cluster.query.listing_options import (
+    CONSISTENT,
+    FILTER,
+    INSPECT_FORMAT,
+    NO_RESOLVE,
+    NO_TRUNC,
+    QUIET,
+    look_up_all,
+    report_missing,
+    show_tasks,
+)
+from swarmtui.commands.cluster.query.listings import STALE, manager_status, node_listing
+from swarmtui.commands.cluster.query.pretty import pretty_node
+from swarmtui.commands.cluster.query.target_effects import drain_effect
+from swarmtui.commands.cluster.query.targets import find_node, resolve_node
+from swarmtui.commands.cluster.query.views import TableSnapshot, fetch, fetch_for_listing, fetch_view
+from swarmtui.commands.cluster.waiting import empty_nodes
 from swarmtui.commands.framework.command import YES, Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import (
@@ -18,8 +38,7 @@ from swarmtui.commands.framework.effects import (
 )
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
-from swarmtui.commands.framework.output import Inspection, Line, Note
-from swarmtui.commands.options.node import (
+from swarmtui.commands.framework.options.node import (
     ADDRESS,
     AVAILABILITY,
     DRAIN_DETACH,
@@ -29,29 +48,10 @@ from swarmtui.commands.options.node import (
     LABEL_RM,
     ROLE,
 )
-from swarmtui.commands.options.risk import ACCEPT_RISK
-from swarmtui.commands.query.drain_losses import drain_warnings
-from swarmtui.commands.query.filters import NODE_FILTERS, apply_filters
-from swarmtui.commands.query.inspect_json import manager_fields, to_api_json
-from swarmtui.commands.query.listing_options import (
-    CONSISTENT,
-    FILTER,
-    INSPECT_FORMAT,
-    NO_RESOLVE,
-    NO_TRUNC,
-    QUIET,
-    look_up_all,
-    report_missing,
-    show_tasks,
-)
-from swarmtui.commands.query.listings import STALE, manager_status, node_listing
-from swarmtui.commands.query.pretty import pretty_node
-from swarmtui.commands.query.target_effects import drain_effect
-from swarmtui.commands.query.targets import find_node, resolve_node
-from swarmtui.commands.query.views import TableSnapshot, fetch, fetch_for_listing, fetch_view
+from swarmtui.commands.framework.options.risk import ACCEPT_RISK
+from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.verbs.members import progress_printer
 from swarmtui.commands.verbs.rebalance import TABLES, wait_for_drain
-from swarmtui.commands.waiting import empty_nodes
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import NodeSpec, with_availability
 from swarmtui.objects.states import Availability, NodeRole, UpdateOrder

@@ -1,11 +1,11 @@
 """`port`: prints the address at which a service's port is published."""
 
+from swarmtui.commands.cluster.query.listings import format_local_ports
+from swarmtui.commands.cluster.query.targets import find_service
+from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, option, positional
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.query.listings import format_local_ports
-from swarmtui.commands.query.targets import find_service
-from swarmtui.commands.query.views import fetch
 from swarmtui.datadir.markers.moved_ports import read_port_table
 from swarmtui.objects.notations import parse_count
 from swarmtui.objects.service_calls import is_private

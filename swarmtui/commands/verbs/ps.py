@@ -2,13 +2,9 @@
 
 from collections.abc import Sequence
 
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
-from swarmtui.commands.framework.concurrently import gather
-from swarmtui.commands.framework.effects import TargetView
-from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.query.container_state import without_replaced_tasks
-from swarmtui.commands.query.filters import has_filter
-from swarmtui.commands.query.listing_options import (
+from swarmtui.commands.cluster.query.container_state import without_replaced_tasks
+from swarmtui.commands.cluster.query.filters import has_filter
+from swarmtui.commands.cluster.query.listing_options import (
     CONSISTENT,
     FILTER,
     NO_RESOLVE,
@@ -19,9 +15,13 @@ from swarmtui.commands.query.listing_options import (
     given_filters,
     show_tasks,
 )
-from swarmtui.commands.query.targets import resolve, tasks_of
-from swarmtui.commands.query.views import TableSnapshot, fetch_for_listing
-from swarmtui.commands.waiting.stop_start import report_stopped
+from swarmtui.commands.cluster.query.targets import resolve, tasks_of
+from swarmtui.commands.cluster.query.views import TableSnapshot, fetch_for_listing
+from swarmtui.commands.cluster.waiting.stop_start import report_stopped
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
+from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.effects import TargetView
+from swarmtui.commands.framework.output import Line, Note
 from swarmtui.health.verdict import ServiceVerdict, find_troubles, judge_services
 from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.records import Task

@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING, Any
 
 import trio
 
+from swarmtui.commands.cluster.query.targets import resolve_node
+from swarmtui.commands.cluster.query.views import TableSnapshot, fetch, fetch_view
+from swarmtui.commands.cluster.waiting.transfer import wait_for_transfer
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row
-from swarmtui.commands.query.targets import resolve_node
-from swarmtui.commands.query.views import TableSnapshot, fetch, fetch_view
-from swarmtui.commands.waiting.transfer import wait_for_transfer
 from swarmtui.health.managers.quorum import PRE_VOTE
 from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
@@ -29,7 +29,7 @@ from swarmtui.wire.node_calls import (
     TakeSnapshot,
     TransferLeadership,
 )
-lazy from swarmtui.commands.resources.supplied_values import find_supplied_values
+lazy from swarmtui.commands.cluster.resources.supplied_values import find_supplied_values
 
 if TYPE_CHECKING:
     from swarmtui.commands.framework.effects import TargetView

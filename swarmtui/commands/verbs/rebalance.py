@@ -5,15 +5,15 @@ from collections.abc import Callable, Collection, Sequence
 
 import attrs
 
+from swarmtui.commands.cluster.query.targets import find_service
+from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
+from swarmtui.commands.cluster.waiting.empty_nodes import EXIT_UNKNOWN, drain_timeout_s, warn_of_unused_timeout
+from swarmtui.commands.cluster.waiting.polling import Poller
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Column, Listing, Note, Row, WaitProgress
-from swarmtui.commands.query.targets import find_service
-from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.verbs.members import DETACH
-from swarmtui.commands.waiting.empty_nodes import EXIT_UNKNOWN, drain_timeout_s, warn_of_unused_timeout
-from swarmtui.commands.waiting.polling import Poller
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running

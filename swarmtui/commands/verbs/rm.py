@@ -3,20 +3,20 @@
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
+from swarmtui.commands.cluster.query.targets import find_service
+from swarmtui.commands.cluster.query.views import fetch
+from swarmtui.commands.cluster.services.removal import remove_in_order
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.options.compose import SERVICES
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.options.compose import SERVICES
-from swarmtui.commands.query.targets import find_service
-from swarmtui.commands.query.views import fetch
-from swarmtui.commands.selection.identity import read_identity
-from swarmtui.commands.selection.project import select_files_of
-from swarmtui.commands.services.removal import remove_in_order
+from swarmtui.commands.workspace.selection.identity import read_identity
+from swarmtui.commands.workspace.selection.project import select_files_of
 from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Service
-lazy from swarmtui.commands.down.rules import read_rules
-lazy from swarmtui.commands.down.second_file import refuse_services_of_other_files, without_other_files
+lazy from swarmtui.commands.local.down.rules import read_rules
+lazy from swarmtui.commands.local.down.second_file import refuse_services_of_other_files, without_other_files
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:

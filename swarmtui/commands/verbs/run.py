@@ -11,6 +11,9 @@ from typing import TYPE_CHECKING
 import attrs
 from msgspec.structs import replace
 
+from swarmtui.commands.cluster.query.views import fetch
+from swarmtui.commands.cluster.resources.piped_env import refresh_piped_env
+from swarmtui.commands.cluster.resources.secrets import read_task_files
 from swarmtui.commands.framework.command import (
     Arguments,
     Command,
@@ -24,16 +27,19 @@ from swarmtui.commands.framework.command import (
     positional,
 )
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
+from swarmtui.commands.framework.options.compose import IMAGE_OPTIONS
+from swarmtui.commands.framework.options.one_off import (
+    COMMAND_OPTIONS,
+    ENTRYPOINT,
+    OVERRIDES,
+    wants_terminal,
+    with_overrides,
+)
+from swarmtui.commands.framework.options.project import FILE_OPTIONS, FREE_PORTS
+from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.typed_command import TypedCommand
-from swarmtui.commands.loading.temporary_rules import refuse_project_files
-from swarmtui.commands.options.compose import IMAGE_OPTIONS
-from swarmtui.commands.options.one_off import COMMAND_OPTIONS, ENTRYPOINT, OVERRIDES, wants_terminal, with_overrides
-from swarmtui.commands.options.project import FILE_OPTIONS, FREE_PORTS
-from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.query.views import fetch
-from swarmtui.commands.resources.piped_env import refresh_piped_env
-from swarmtui.commands.resources.secrets import read_task_files
+from swarmtui.commands.workspace.loading.temporary_rules import refuse_project_files
 from swarmtui.objects.addresses import published_addresses
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.image_pins import built_image
@@ -42,27 +48,27 @@ from swarmtui.objects.sealed_specs import KEY_IS_LOST, is_key_lost
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.project.compose.secrets import secret_variables
 from swarmtui.util.errors import ExpectedError
-lazy from swarmtui.commands.apply.file_specs import merge_with_file
 lazy from swarmtui.commands.docker_swarm.run.command import run
-lazy from swarmtui.commands.images.provide import provide_images
 lazy from swarmtui.commands.interactive.one_off import Project
 lazy from swarmtui.commands.interactive.one_off_container import RunOverrides
-lazy from swarmtui.commands.loading.cluster_files import refuse_missing_env_files
-lazy from swarmtui.commands.loading.file_choice import refuse_other_files_for_run
-lazy from swarmtui.commands.loading.project import load_project
-lazy from swarmtui.commands.loading.shell import note_overridden_variables
+lazy from swarmtui.commands.local.apply.file_specs import merge_with_file
+lazy from swarmtui.commands.local.images.provide import provide_images
+lazy from swarmtui.commands.local.ports.moved.warnings import describe_old_ports_of_run
+lazy from swarmtui.commands.local.run.earlier_jobs import keeping_input_and_output, run_earlier_jobs
+lazy from swarmtui.commands.local.run.prepare import prepared_for_run
+lazy from swarmtui.commands.local.run.refusals import as_one_off, check_before_dependencies, check_settings
+lazy from swarmtui.commands.local.run.watched_ports import ports_to_watch
+lazy from swarmtui.commands.local.run.wrong_server import warning_of_wrong_servers
 lazy from swarmtui.commands.machine.container_commands import run_container
-lazy from swarmtui.commands.ports.moved.warnings import describe_old_ports_of_run
-lazy from swarmtui.commands.run.earlier_jobs import keeping_input_and_output, run_earlier_jobs
-lazy from swarmtui.commands.run.prepare import prepared_for_run
-lazy from swarmtui.commands.run.refusals import as_one_off, check_before_dependencies, check_settings
-lazy from swarmtui.commands.run.watched_ports import ports_to_watch
-lazy from swarmtui.commands.run.wrong_server import warning_of_wrong_servers
+lazy from swarmtui.commands.workspace.loading.cluster_files import refuse_missing_env_files
+lazy from swarmtui.commands.workspace.loading.file_choice import refuse_other_files_for_run
+lazy from swarmtui.commands.workspace.loading.project import load_project
+lazy from swarmtui.commands.workspace.loading.shell import note_overridden_variables
 lazy from swarmtui.project.compose.service import written_entrypoint
 lazy from swarmtui.project.selection import select_services, without_manual_jobs
 
 if TYPE_CHECKING:
-    from swarmtui.commands.loading.loaded_project import LoadedProject
+    from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
     from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 

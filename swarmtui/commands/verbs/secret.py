@@ -9,13 +9,8 @@ from msgspec.structs import replace
 
 from swarmtui.client.errors import Refused
 from swarmtui.client.secrets import find_value
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
-from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.for_each import for_each
-from swarmtui.commands.framework.output import Inspection, Line, Note
-from swarmtui.commands.options.service import LABEL
-from swarmtui.commands.query.inspect_json import to_api_json
-from swarmtui.commands.query.listing_options import (
+from swarmtui.commands.cluster.query.inspect_json import to_api_json
+from swarmtui.commands.cluster.query.listing_options import (
     CONSISTENT,
     FILTER,
     INSPECT_FORMAT,
@@ -23,14 +18,19 @@ from swarmtui.commands.query.listing_options import (
     look_up_all,
     report_missing,
 )
-from swarmtui.commands.query.listings import STALE
-from swarmtui.commands.query.pretty import pretty_secret_or_config
-from swarmtui.commands.query.value_listing import select_values, value_listing
-from swarmtui.commands.query.views import fetch_for_listing
-from swarmtui.commands.resources.secrets import read_value, value_store
+from swarmtui.commands.cluster.query.listings import STALE
+from swarmtui.commands.cluster.query.pretty import pretty_secret_or_config
+from swarmtui.commands.cluster.query.value_listing import select_values, value_listing
+from swarmtui.commands.cluster.query.views import fetch_for_listing
+from swarmtui.commands.cluster.resources.secrets import read_value, value_store
+from swarmtui.commands.cluster.waiting.ending import end_wait
+from swarmtui.commands.cluster.waiting.services import wait_for_services
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.options.service import LABEL
+from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND, DETACH
-from swarmtui.commands.waiting.ending import end_wait
-from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.secret_references import (
     BYTES_MAX,
@@ -41,8 +41,8 @@ from swarmtui.objects.secret_references import (
 )
 from swarmtui.project.compose.secrets import ValueSource
 lazy from swarmtui.client.secrets import is_value_lost
+lazy from swarmtui.commands.cluster.resources.supplied_values import find_supplied_values, refuse_other_value
 lazy from swarmtui.commands.docker_swarm import values
-lazy from swarmtui.commands.resources.supplied_values import find_supplied_values, refuse_other_value
 
 FILE = positional("file", "File containing the value; - reads standard input", completes=Completes.FILE)
 FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "values are stored exactly as given")

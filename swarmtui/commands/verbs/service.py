@@ -3,6 +3,24 @@
 from collections.abc import Callable, Mapping
 
 from swarmtui.client.changes import create_service, resume_update, roll_back
+from swarmtui.commands.cluster.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
+from swarmtui.commands.cluster.query.inspect_json import to_api_json, with_defaults
+from swarmtui.commands.cluster.query.listing_options import (
+    CONSISTENT,
+    INSPECT_FORMAT,
+    look_up_all,
+    report_missing,
+)
+from swarmtui.commands.cluster.query.listings import STALE
+from swarmtui.commands.cluster.query.pretty import pretty_service
+from swarmtui.commands.cluster.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
+from swarmtui.commands.cluster.query.targets import TargetKind, find_service
+from swarmtui.commands.cluster.query.views import fetch, fetch_for_listing
+from swarmtui.commands.cluster.services.port_ranges import choose_publishers, with_chosen_ports
+from swarmtui.commands.cluster.services.renew import change_and_renew
+from swarmtui.commands.cluster.services.spec_change import change_spec
+from swarmtui.commands.cluster.waiting.ending import end_wait
+from swarmtui.commands.cluster.waiting.services import wait_for_changed_services, wait_for_services
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -15,15 +33,11 @@ from swarmtui.commands.framework.command import (
     positional,
 )
 from swarmtui.commands.framework.for_each import for_each
-from swarmtui.commands.framework.output import Inspection, Line, Note
-from swarmtui.commands.images.newer_images import newer_images
-from swarmtui.commands.images.pins import refuse_image_of_other_checkout
-from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
-from swarmtui.commands.options.ports import PUBLISH_ADD
-from swarmtui.commands.options.risk import ACCEPT_RISK
-from swarmtui.commands.options.scale import SCALES
-from swarmtui.commands.options.secrets import make_id_resolver
-from swarmtui.commands.options.service import (
+from swarmtui.commands.framework.options.ports import PUBLISH_ADD
+from swarmtui.commands.framework.options.risk import ACCEPT_RISK
+from swarmtui.commands.framework.options.scale import SCALES
+from swarmtui.commands.framework.options.secrets import make_id_resolver
+from swarmtui.commands.framework.options.service import (
     CREATE,
     FOREIGN,
     UPDATE,
@@ -31,25 +45,11 @@ from swarmtui.commands.options.service import (
     scaled_spec,
     updated_spec,
 )
-from swarmtui.commands.options.update import refuse_changes_with_rollback
-from swarmtui.commands.ports.ranges import choose_publishers, with_chosen_ports
-from swarmtui.commands.query.inspect_json import to_api_json, with_defaults
-from swarmtui.commands.query.listing_options import (
-    CONSISTENT,
-    INSPECT_FORMAT,
-    look_up_all,
-    report_missing,
-)
-from swarmtui.commands.query.listings import STALE
-from swarmtui.commands.query.pretty import pretty_service
-from swarmtui.commands.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
-from swarmtui.commands.query.targets import TargetKind, find_service
-from swarmtui.commands.query.views import fetch, fetch_for_listing
-from swarmtui.commands.services.renew import change_and_renew
-from swarmtui.commands.services.spec_change import change_spec
+from swarmtui.commands.framework.options.update import refuse_changes_with_rollback
+from swarmtui.commands.framework.output import Inspection, Line, Note
+from swarmtui.commands.local.images.newer_images import newer_images
+from swarmtui.commands.local.images.pins import refuse_image_of_other_checkout
 from swarmtui.commands.verbs.service_listings import SERVICES
-from swarmtui.commands.waiting.ending import end_wait
-from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
 from swarmtui.objects.constraints import spelling_warnings
 from swarmtui.objects.identifiers import random_service_name
 from swarmtui.objects.image_pins import uses_same_image

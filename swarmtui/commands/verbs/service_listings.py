@@ -2,10 +2,8 @@
 
 from collections.abc import Iterable
 
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, positional
-from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.filters import SERVICE_FILTERS, apply_filters
-from swarmtui.commands.query.listing_options import (
+from swarmtui.commands.cluster.query.filters import SERVICE_FILTERS, apply_filters
+from swarmtui.commands.cluster.query.listing_options import (
     CONSISTENT,
     FILTER,
     NO_RESOLVE,
@@ -15,9 +13,11 @@ from swarmtui.commands.query.listing_options import (
     report_missing,
     show_tasks,
 )
-from swarmtui.commands.query.listings import service_listing
-from swarmtui.commands.query.targets import find_service
-from swarmtui.commands.query.views import TableSnapshot, fetch_for_listing, fetch_host_report
+from swarmtui.commands.cluster.query.listings import service_listing
+from swarmtui.commands.cluster.query.targets import find_service
+from swarmtui.commands.cluster.query.views import TableSnapshot, fetch_for_listing, fetch_host_report
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, positional
+from swarmtui.commands.framework.output import Note
 from swarmtui.health.ports.listening import listeners_by_task
 from swarmtui.health.verdict import find_swarm_notes, find_troubles
 from swarmtui.objects.dependencies import names_to_complete

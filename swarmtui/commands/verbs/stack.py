@@ -4,6 +4,9 @@ from collections import Counter
 
 from msgspec.structs import replace
 
+from swarmtui.commands.cluster.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
+from swarmtui.commands.cluster.query.stacks import empty_stack_error
+from swarmtui.commands.cluster.query.views import fetch_for_listing
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -18,12 +21,10 @@ from swarmtui.commands.framework.command import (
 )
 from swarmtui.commands.framework.effects import PredictedEffect, TargetView, predict_service_stop
 from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.commands.framework.options.compose import DEPLOY_TIMEOUT
+from swarmtui.commands.framework.options.risk import ACCEPT_RISK
 from swarmtui.commands.framework.output import Column, Listing, Row
-from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
-from swarmtui.commands.options.risk import ACCEPT_RISK
-from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
-from swarmtui.commands.query.views import fetch_for_listing
-from swarmtui.commands.stack.removal import empty_stack_error, remove_stacks, stack_services
+from swarmtui.commands.local.stack.removal import remove_stacks, stack_services
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND
 from swarmtui.commands.verbs.service_listings import show_services
 from swarmtui.objects.records import Service
@@ -31,8 +32,8 @@ from swarmtui.objects.stacks import check_stack_name, stack_of
 from swarmtui.util.natural_order import natural_sort_key
 lazy from swarmtui.commands.docker_swarm import removal
 lazy from swarmtui.commands.docker_swarm.deploy import command
-lazy from swarmtui.commands.stack.deploy import deploy
-lazy from swarmtui.commands.stack.export import show_docker_stack_file
+lazy from swarmtui.commands.docker_swarm.deploy.export import show_docker_stack_file
+lazy from swarmtui.commands.local.stack.deploy import deploy
 
 COLUMNS = (Column("NAME", "Name"), Column("SERVICES", "Services"))
 STACK = positional("stack", reader=check_stack_name, completes=Completes.STACK)

@@ -6,11 +6,17 @@ from typing import TYPE_CHECKING
 import attrs
 import trio
 
+from swarmtui.commands.cluster.query.listing_options import NO_TRUNC
+from swarmtui.commands.cluster.query.stats_rows import (
+    COLUMNS,
+    SAMPLE_INTERVAL_S,
+    running_tasks,
+    task_fields,
+    usage_figures,
+)
+from swarmtui.commands.cluster.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
 from swarmtui.commands.framework.output import Listing, Row
-from swarmtui.commands.query.listing_options import NO_TRUNC
-from swarmtui.commands.query.stats_rows import COLUMNS, SAMPLE_INTERVAL_S, running_tasks, task_fields, usage_figures
-from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.objects.records import Task
 lazy from swarmtui.commands.docker_swarm import stats
 lazy from swarmtui.commands.machine.container_commands import container_usage

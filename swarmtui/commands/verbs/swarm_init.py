@@ -20,19 +20,19 @@ import attrs
 import trio
 from msgspec.structs import replace
 
+from swarmtui.commands.cluster.query.quorum_advice import RESTORE
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, Risk, flag, option
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Document, Note
-from swarmtui.commands.query.quorum_advice import RESTORE
-from swarmtui.commands.selection.identity import Intent, refuse_other_project
-from swarmtui.commands.selection.project import select
-from swarmtui.commands.selection.scopes import SCOPES
+from swarmtui.commands.workspace.selection.identity import Intent, refuse_other_project
+from swarmtui.commands.workspace.selection.project import select
+from swarmtui.commands.workspace.selection.scopes import SCOPES
 from swarmtui.host.provision.survey import DirectoryCondition, ManagerSurvey
 from swarmtui.objects.membership import majority, node_of
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, LogLines, LogRange, NodeReport
-lazy from swarmtui.commands.recovery.damaged_manager import recover_damaged_manager
+lazy from swarmtui.commands.local.recovery.damaged_manager import recover_damaged_manager
 lazy from swarmtui.datadir.members import commands_to_rejoin
 lazy from swarmtui.host.provision.create import commands_to_replace_manager
 

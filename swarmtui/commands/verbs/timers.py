@@ -4,11 +4,11 @@ from contextlib import suppress
 
 import trio
 
+from swarmtui.commands.cluster.query.targets import resolve_node
+from swarmtui.commands.cluster.query.views import fetch_view
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, positional
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.query.targets import resolve_node
-from swarmtui.commands.query.views import fetch_view
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.objects.faults.fault_kinds import FaultKind
 from swarmtui.objects.faults.slow_motion import PACE_MAX

@@ -4,12 +4,12 @@ from collections.abc import Iterable, Iterator
 
 import psutil
 
+from swarmtui.commands.cluster.query.running_task import locate_task, running_tasks
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.options.compose import SERVICES
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, run_docker
-from swarmtui.commands.options.compose import SERVICES
-from swarmtui.commands.query.running_task import locate_task, running_tasks
 from swarmtui.inspection.usage import pids_of_task
 from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.wire.task_calls import TaskSurroundings

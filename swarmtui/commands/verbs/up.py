@@ -13,14 +13,14 @@ from swarmtui.commands.framework.command import (
     option,
     positional,
 )
+from swarmtui.commands.framework.options.compose import IMAGE_OPTIONS, NO_COLOR, REMOVE_ORPHANS, parse_seconds
+from swarmtui.commands.framework.options.project import FILE_OPTIONS, FREE_PORTS
+from swarmtui.commands.framework.options.scale import parse_scale
+from swarmtui.commands.framework.options.up import WAIT_TIMEOUT_S, UpOptions
 from swarmtui.commands.framework.typed_command import TypedCommand
-from swarmtui.commands.options.compose import IMAGE_OPTIONS, NO_COLOR, REMOVE_ORPHANS, parse_seconds
-from swarmtui.commands.options.project import FILE_OPTIONS, FREE_PORTS
-from swarmtui.commands.options.scale import parse_scale
-from swarmtui.commands.options.up import WAIT_TIMEOUT_S, UpOptions
 from swarmtui.objects.notations import parse_count
 from swarmtui.project.timing_profiles import PROFILES
-lazy from swarmtui.commands.up.bring_up import bring_up
+lazy from swarmtui.commands.local.up.bring_up import bring_up
 
 
 def _parse_timing(text: str) -> str:

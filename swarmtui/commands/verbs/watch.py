@@ -1,9 +1,9 @@
 """`watch`: updates services when their source files change."""
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
-from swarmtui.commands.options.project import FILE_OPTIONS
-from swarmtui.commands.options.up import UpOptions
-lazy from swarmtui.commands.watch.actions import watch_project
+from swarmtui.commands.framework.options.project import FILE_OPTIONS
+from swarmtui.commands.framework.options.up import UpOptions
+lazy from swarmtui.commands.local.watch.actions import watch_project
 
 
 async def run_watch(context: Context, arguments: Arguments) -> None:

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from textual.suggester import Suggester
 
-from swarmtui.commands.index import INDEX
+from swarmtui.commands.framework.index import INDEX
 from swarmtui.console.backend import Backend
 from swarmtui.console.keys.commands import SHORT_FORMS, expand_short_form
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot

@@ -6,7 +6,7 @@ from itertools import pairwise, takewhile
 
 import attrs
 
-from swarmtui.commands.selection.scopes import SCOPES, Scope
+from swarmtui.commands.workspace.selection.scopes import SCOPES, Scope
 from swarmtui.console.actions.dispatch import ON_TERMINAL, CommandDispatcher
 from swarmtui.console.keys.commands import Invocation, expand_short_form
 from swarmtui.interpreter.answer import Answer

@@ -8,12 +8,12 @@ from contextlib import suppress
 
 import attrs
 
+from swarmtui.commands.cluster.logs.sources import with_stacks_expanded
+from swarmtui.commands.cluster.query.target_effects import predict_effect
+from swarmtui.commands.cluster.query.targets import resolve
 from swarmtui.commands.framework.command import YES, Command, Risk
 from swarmtui.commands.framework.effects import PredictedEffect, TargetView
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.logs.sources import with_stacks_expanded
-from swarmtui.commands.query.target_effects import predict_effect
-from swarmtui.commands.query.targets import resolve
 from swarmtui.console.actions.used_key import writes_of
 from swarmtui.console.keys.commands import Invocation, KeyTarget
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from swarmtui.commands.options.project import FILE_OPTIONS
+from swarmtui.commands.framework.options.project import FILE_OPTIONS
 from swarmtui.interpreter.grammar import UsageProblem, parse
 
 

@@ -7,7 +7,7 @@ import trio
 
 from swarmtui.client import Cluster
 from swarmtui.client.errors import ClientError
-from swarmtui.commands.logs.place import ReadPosition
+from swarmtui.commands.cluster.logs.place import ReadPosition
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import OutputSeen
 from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX

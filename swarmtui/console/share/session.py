@@ -11,7 +11,7 @@ import psutil
 import trio
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.options.share import ShareAddress
+from swarmtui.commands.framework.options.share import ShareAddress
 from swarmtui.console.share.presenter import Share
 from swarmtui.console.share.server import ShareServer
 

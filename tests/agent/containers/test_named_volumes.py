@@ -10,8 +10,8 @@ import trio
 
 from swarmtui.agent.containers.volumes import engine_mount, ensure_volumes, recheck_volumes
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.commands.down.plan import KeepReason, Rules, why_kept
-from swarmtui.commands.down.volumes import _engine_volumes
+from swarmtui.commands.local.down.plan import KeepReason, Rules, why_kept
+from swarmtui.commands.local.down.volumes import _engine_volumes
 from swarmtui.datadir.cluster_records import describe_cluster
 from swarmtui.engine.api import EngineRefused
 from swarmtui.engine.labels import CLUSTER, COMPOSE_PROJECT

@@ -16,9 +16,9 @@ from swarmtui.client.discovery import read_manifest
 from swarmtui.client.recording_file import RecordingReader
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.output import CollectedOutput
-from swarmtui.commands.teaching.catalogue import find_lesson
-from swarmtui.commands.teaching.own_cluster import start_cluster
-from swarmtui.commands.teaching.player import Player
+from swarmtui.commands.local.teaching.catalogue import find_lesson
+from swarmtui.commands.local.teaching.own_cluster import start_cluster
+from swarmtui.commands.local.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.live import cluster_link

@@ -11,8 +11,8 @@ from trio.testing import memory_stream_pair
 
 from swarmtui.commands.docker_api import routes
 from swarmtui.commands.docker_api.engine_routes import is_upload
-from swarmtui.commands.docker_api.server import ApiConnection, _forwarded_request
 from swarmtui.commands.docker_api.volume_choice import InEngine, is_engines_volume, is_owned_by_stack
+from swarmtui.docker_swarm.api_server import ApiConnection, _forwarded_request
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.objects.states import MountType

@@ -5,11 +5,11 @@ from types import SimpleNamespace
 import pytest
 import trio
 
+from swarmtui.commands.cluster.resources.cluster_networks import Network
 from swarmtui.commands.docker_api import bridges
-from swarmtui.commands.docker_api.messages import ApiError
 from swarmtui.commands.docker_api.network_json import network_json
 from swarmtui.commands.docker_api.networks import find_network
-from swarmtui.commands.resources.cluster_networks import Network
+from swarmtui.docker_swarm.api_messages import ApiError
 from swarmtui.engine.api import EngineRefused
 from swarmtui.engine.labels import CLUSTER, network_labels, network_name
 from swarmtui.objects.manifest import Manifest

@@ -11,9 +11,9 @@ from trio.testing import memory_stream_pair
 
 from swarmtui.client.errors import NoQuorum, Unknown
 from swarmtui.commands.docker_api import routes
-from swarmtui.commands.docker_api.messages import StreamedResponse
-from swarmtui.commands.docker_api.server import BODY_BYTES_MAX, HEAD_BYTES_MAX, REQUEST_TIMEOUT_S, ApiConnection
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.docker_swarm.api_messages import StreamedResponse
+from swarmtui.docker_swarm.api_server import BODY_BYTES_MAX, HEAD_BYTES_MAX, REQUEST_TIMEOUT_S, ApiConnection
 
 POST = b"POST /services/create HTTP/1.1\r\nHost: x\r\n"
 OVERSIZED = b"x" * (BODY_BYTES_MAX + 1)

@@ -7,12 +7,12 @@ import pytest
 
 from swarmtui.client import Refused
 from swarmtui.client.checks import refuse_new_mistakes
+from swarmtui.commands.cluster.resources.cluster_networks import Network
 from swarmtui.commands.docker_api.fields import service_shape
-from swarmtui.commands.docker_api.messages import ApiError
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec
 from swarmtui.commands.docker_api.service_json import spec_json
 from swarmtui.commands.docker_api.spec_patch import patch_spec
-from swarmtui.commands.resources.cluster_networks import Network
+from swarmtui.docker_swarm.api_messages import ApiError
 from swarmtui.objects.networks import NetworkSpec
 from swarmtui.objects.states import Runtime
 from swarmtui.objects.templates import fill_template

@@ -6,8 +6,8 @@ import trio
 
 from swarmtui.commands.docker_api import logs
 from swarmtui.commands.docker_api.events import ChangeTracker
-from swarmtui.commands.docker_api.messages import HttpRequest
 from swarmtui.commands.framework.output import Document
+from swarmtui.docker_swarm.api_messages import HttpRequest
 from swarmtui.objects.records import Config
 from swarmtui.wire.node_calls import RecordsChanged
 

@@ -17,10 +17,10 @@ import pytest
 from swarmtui.cli import run_command
 from swarmtui.commands.docker_swarm import nodes
 from swarmtui.commands.framework.command import Arguments, Command, Parameter
+from swarmtui.commands.framework.index import FORMAT, IndexedParameter, common_options
+from swarmtui.commands.framework.options.share import share_address
 from swarmtui.commands.framework.output import Listing
-from swarmtui.commands.index import FORMAT, IndexedParameter, common_options
 from swarmtui.commands.machine.machine import ThisMachine
-from swarmtui.commands.options.share import share_address
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.docker_swarm import usage
 from swarmtui.interpreter.exit_codes import INTERRUPTED

@@ -15,8 +15,8 @@ from functools import cache, partial
 from importlib import import_module
 from typing import Any, NamedTuple
 
+from swarmtui.commands.cluster.query.views import TableSnapshot
 from swarmtui.commands.framework.command import Arguments, Parameter
-from swarmtui.commands.query.views import TableSnapshot
 
 VARIABLE = "arguments"  # the name of every parameter that takes an `Arguments`
 READERS = {name for name, member in vars(Arguments).items() if inspect.isfunction(member) and name[0] != "_"}

@@ -7,6 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from swarmtui.commands.cluster.query.status_text import format_status
 from swarmtui.commands.framework.effects import (
     PredictedEffect,
     TargetView,
@@ -16,7 +17,6 @@ from swarmtui.commands.framework.effects import (
     predict_node_loss,
     predict_partition,
 )
-from swarmtui.commands.query.status_text import format_status
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.membership import majority

@@ -5,7 +5,7 @@ import pytest
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.demo import default_cluster_file
 from swarmtui.wire.host_calls import PublishedPort
-from tests.commands.up.output import texts
+from tests.commands.local.up.output import texts
 
 WEB = "[services.web]\ncommand = ['serve']\nports = ['8080:auto']\n"
 

@@ -364,7 +364,7 @@ async def test_publish_add_parses_a_containers_port_as_create_does(run_command, 
 async def test_the_engine_publishes_an_added_port_that_we_may_not_bind(
     run_command, cluster, monkeypatch, error, options, mode, warnings
 ):
-    monkeypatch.setattr("swarmtui.commands.ports.ranges.bind_error", lambda *_: error)
+    monkeypatch.setattr("swarmtui.commands.cluster.services.port_ranges.bind_error", lambda *_: error)
     await run_command("service create -d --name web nginx")
     for _ in range(2):  # adding the port again must not take it from the engine
         out = await run_command(f"service update -d {options} --publish-add 127.0.0.1:81:80 web")

@@ -9,10 +9,10 @@ import pytest
 import trio
 import trio.testing
 
+from swarmtui.commands.cluster.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.commands.framework.command import Arguments, Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import CollectedOutput, Document, Note
-from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.objects.events import Event
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service, Task, TaskStatus

@@ -6,7 +6,7 @@ import re
 import attrs
 import pytest
 
-from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.console.actions import programs
 from swarmtui.console.actions.dispatch import merge_one_word_lines
 from swarmtui.console.actions.up_arguments import with_up_arguments

@@ -5,8 +5,8 @@ from pathlib import Path
 import attrs
 import pytest
 
+from swarmtui.commands.cluster.query.target_effects import predict_effect
 from swarmtui.commands.framework.effects import PredictedEffect, ServiceOutage, TargetView
-from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create

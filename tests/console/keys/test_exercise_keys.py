@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.teaching.catalogue import find_lesson, packaged_lessons
+from swarmtui.commands.local.teaching.catalogue import find_lesson, packaged_lessons
 from swarmtui.console.facts import BarMode, SelectionFacts
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.exercise_keys import exercise_keys, offer_keys

@@ -7,8 +7,8 @@ from unittest.mock import AsyncMock
 import pytest
 from textual._xterm_parser import XTermParser
 
-from swarmtui.commands.teaching.catalogue import find_lesson
-from swarmtui.commands.teaching.player import Player
+from swarmtui.commands.local.teaching.catalogue import find_lesson
+from swarmtui.commands.local.teaching.player import Player
 from swarmtui.console.actions import command_order
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.modals.confirm import Confirm

@@ -8,7 +8,7 @@ import pytest
 from rich.segment import Segment
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.options.share import ShareAddress, parse_share_address
+from swarmtui.commands.framework.options.share import ShareAddress, parse_share_address
 from swarmtui.console.share import server
 from swarmtui.console.share.frames import encode_screen
 from swarmtui.console.share.session import serve_viewers

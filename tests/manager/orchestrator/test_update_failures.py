@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import attrs
 import pytest
 
-from swarmtui.commands.apply.file_specs import with_file_digest
-from swarmtui.commands.apply.records import needs_write, operation_for
+from swarmtui.commands.local.apply.file_specs import with_file_digest
+from swarmtui.commands.local.apply.records import needs_write, operation_for
 from swarmtui.manager.orchestrator.update_status import pause_or_roll_back
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.quantities import SECOND_NS
@@ -14,7 +14,7 @@ from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ReplicatedMode, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, TaskCause, TaskState, UpdateOrder, UpdateState
 from swarmtui.objects.updates import apply_rollback, brief_update_message, with_spec
-from tests.commands.apply.planning import decide
+from tests.commands.local.apply.planning import decide
 from tests.manager.minicluster import MiniCluster, Program, make_spec
 from tests.manager.orchestrator.update_helpers import (
     ROLL_BACK,

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.agent.containers.options import with_proxies
-from swarmtui.commands.query.inspect_json import task_spec_json
+from swarmtui.commands.cluster.query.inspect_json import task_spec_json
 from swarmtui.objects.encoding.codec import decode, encode
 from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.project.compose.service import ServiceInputs

@@ -2,7 +2,7 @@
 
 import pytest
 
-from swarmtui.commands.query.inspect_json import service_spec_json
+from swarmtui.commands.cluster.query.inspect_json import service_spec_json
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import UpdateOrder

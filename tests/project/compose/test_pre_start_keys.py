@@ -2,7 +2,7 @@
 
 import pytest
 
-from swarmtui.commands.query.inspect_json import task_spec_json
+from swarmtui.commands.cluster.query.inspect_json import task_spec_json
 from swarmtui.objects.specs import Hook
 from swarmtui.project.cluster_file import ClusterFile
 from tests.objects.project_files import project

@@ -15,9 +15,9 @@ import attrs
 import pytest
 from ruamel.yaml import YAML
 
-from swarmtui.commands.loading.cluster_files import Choice, read_project_files
-from swarmtui.commands.selection.resolved import ResolvedProject
-from swarmtui.commands.selection.variables import EnvFiles
+from swarmtui.commands.workspace.loading.cluster_files import Choice, read_project_files
+from swarmtui.commands.workspace.selection.resolved import ResolvedProject
+from swarmtui.commands.workspace.selection.variables import EnvFiles
 from swarmtui.objects.project_paths import rewrite_service
 from swarmtui.objects.secret_references import service_references, target_path
 from swarmtui.project.compose.watch import watch_rules

@@ -1,4 +1,4 @@
-"""`docs/reference/commands.md` and `commands/index.json`, made from the registry of commands.
+"""`docs/reference/commands.md` and `commands/framework/index.json`, made from the registry of commands.
 
 python -m tests.system.docs.commands_page        regenerates them
 """
@@ -6,7 +6,7 @@ python -m tests.system.docs.commands_page        regenerates them
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
-from swarmtui.commands import index
+from swarmtui.commands.framework import index
 from swarmtui.commands.framework.command import Command, Parameter
 from swarmtui.commands.registry import GROUPS, REGISTRY
 from swarmtui.commands.verbs.faults import ENDS_HELP

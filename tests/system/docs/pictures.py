@@ -17,10 +17,10 @@ from swarmtui.cli.lesson import run_command
 from swarmtui.client.discovery import read_manifest
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.local.teaching.catalogue import find_lesson
+from swarmtui.commands.local.teaching.own_cluster import lesson_cluster
+from swarmtui.commands.local.teaching.player import Player
 from swarmtui.commands.machine.machine import ThisMachine
-from swarmtui.commands.teaching.catalogue import find_lesson
-from swarmtui.commands.teaching.own_cluster import lesson_cluster
-from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.live.cluster_link import ClusterLink

@@ -10,9 +10,9 @@ from pathlib import Path
 
 from textual.keys import key_to_character
 
-from swarmtui.commands.query import event_lines
-from swarmtui.commands.query.filters import NODE_FILTERS, SERVICE_FILTERS, VALID_VALUES, task_filters
-from swarmtui.commands.query.value_listing import VALUE_FILTERS
+from swarmtui.commands.cluster.query import event_lines
+from swarmtui.commands.cluster.query.filters import NODE_FILTERS, SERVICE_FILTERS, VALID_VALUES, task_filters
+from swarmtui.commands.cluster.query.value_listing import VALUE_FILTERS
 from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, Key
 from swarmtui.console.model.capabilities import DOCKER_SWARM
 from swarmtui.interpreter.global_options import GLOBAL_OPTIONS

@@ -7,7 +7,7 @@ from string import Template
 
 import pytest
 
-from swarmtui.commands import index
+from swarmtui.commands.framework import index
 from swarmtui.commands.registry import GROUPS, REGISTRY
 from swarmtui.project import cluster_file, cluster_nodes
 from swarmtui.project.cluster_file import parse_cluster_file, parse_project

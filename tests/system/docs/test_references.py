@@ -71,7 +71,7 @@ def test_the_source_paths_in_the_modules_steps_for_contributors_exist() -> None:
 
 
 def test_the_source_paths_in_the_steps_of_an_up_exist() -> None:
-    assert missing_paths(docstring_of(ROOT / "swarmtui/commands/up/__init__.py")) == []
+    assert missing_paths(docstring_of(ROOT / "swarmtui/commands/local/up/__init__.py")) == []
 
 
 def test_the_architecture_page_shows_every_top_level_package() -> None:

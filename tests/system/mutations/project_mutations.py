@@ -8,7 +8,7 @@ MUTATIONS = (
     Mutation(
         name="recreates-after-the-other-writes",
         rule="up recreates a service before it starts that service's dependents",
-        file="swarmtui/commands/apply/plan.py",
+        file="swarmtui/commands/local/apply/plan.py",
         old="    decisions = decide_services(request, facts)\n",
         new="    decisions = sorted(decide_services(request, facts), key=lambda one: one.action is Action.RECREATE)\n",
         tests=(f"{DIRECTED}::test_a_migration_waits_for_the_recreated_database",),
@@ -16,7 +16,7 @@ MUTATIONS = (
     Mutation(
         name="starts-stopped-services-after-the-file",
         rule="up starts stopped services in the writes that apply the file",
-        file="swarmtui/commands/apply/plan.py",
+        file="swarmtui/commands/local/apply/plan.py",
         old="    decisions = decide_services(request, facts)\n",
         new="    decisions = sorted(decide_services(request, facts), key=lambda one: one.stored is not None)\n",
         tests=(f"{DIRECTED}::test_up_starts_a_stopped_project_that_has_a_new_service",),

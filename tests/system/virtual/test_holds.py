@@ -5,7 +5,7 @@ from unittest.mock import patch
 import pytest
 import trio
 
-from swarmtui.commands.up import bring_up
+from swarmtui.commands.local.up import bring_up
 from swarmtui.datadir.markers.left_out import are_holds_pending, set_holds_pending
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState

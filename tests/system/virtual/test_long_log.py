@@ -6,7 +6,7 @@ import re
 import pytest
 import trio
 
-from swarmtui.commands.query import log_replay
+from swarmtui.commands.cluster.query import log_replay
 from swarmtui.node.manager_side import open_disk
 from swarmtui.node.replication import consensus, snapshot_schedule
 from swarmtui.node.wakeup import Wakeup

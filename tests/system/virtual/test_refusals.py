@@ -83,7 +83,7 @@ async def test_a_refusal_for_the_clusters_condition_changes_nothing(world: World
     await start_first_version(world)
     with try_lock(world.cluster_directory, alone=True):
         await assert_refused(world, LINES[:3], "is stopping to be deleted")
-    monkeypatch.setattr("swarmtui.commands.up.plan.__version__", "0.1.0")
+    monkeypatch.setattr("swarmtui.commands.local.up.plan.__version__", "0.1.0")
     await assert_refused(world, LINES[:3], "use the newer one")
 
 

@@ -7,9 +7,9 @@ import pytest
 from swarmtui.client.start_protocol import StartRequest
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.output import CollectedOutput
-from swarmtui.commands.loading import cluster_files
+from swarmtui.commands.local.temporary.project import read_isolated_project
 from swarmtui.commands.machine.machine import ThisMachine
-from swarmtui.commands.temporary.project import read_isolated_project
+from swarmtui.commands.workspace.loading import cluster_files
 from tests.system.virtual.projects import compose
 from tests.system.virtual.world import World, simulated
 

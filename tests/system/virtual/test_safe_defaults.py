@@ -3,8 +3,8 @@
 import pytest
 import trio
 
-from swarmtui.commands.apply import carry_out
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.local.apply import carry_out
 from swarmtui.datadir.markers.manual_counts import ManualCount, read_manual_counts
 from swarmtui.datadir.markers.own_ports import read_own_ports
 from tests.system.virtual.projects import compose, running

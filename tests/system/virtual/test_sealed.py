@@ -8,7 +8,7 @@ import pytest
 
 from swarmtui.client.cluster import connect_to
 from swarmtui.client.errors import ClientError
-from swarmtui.commands.apply.file_specs import file_digest
+from swarmtui.commands.local.apply.file_specs import file_digest
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.objects.operations import Transaction, Update

@@ -1,5 +1,7 @@
 """`stack deploy` on a real Docker swarm. Start with `command`.
 
+translation    converts a project's files for Docker Swarm; `export` prints the result for `stack config`
+unnamed_settings  refuses an override file or a `.env` that nobody has named, and a variable that is not set
 prepare        runs all the checks, before anything is changed
 inputs         what those checks read
 draft          their first step, which completes the stack file

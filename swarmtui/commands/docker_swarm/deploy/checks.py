@@ -10,8 +10,8 @@ from typing import Any
 from swarmtui.commands.docker_swarm.deploy.diff import ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, external_name
 from swarmtui.commands.docker_swarm.deploy.preview import Preview
-from swarmtui.commands.options.risk import Hazard
-from swarmtui.commands.stack.translation import UnsetVariable
+from swarmtui.commands.docker_swarm.deploy.translation import UnsetVariable
+from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.specs import read_ports
 from swarmtui.docker_swarm.validation import network_refusals, service_refusals

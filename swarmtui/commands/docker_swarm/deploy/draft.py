@@ -8,6 +8,7 @@ from swarmtui.commands.docker_swarm.deploy.checks import (
     check_unset_variables,
     check_unsupported_runs,
 )
+from swarmtui.commands.docker_swarm.deploy.export import restriction_hazards
 from swarmtui.commands.docker_swarm.deploy.images import (
     check_images,
     find_images_set_by_hand,
@@ -28,8 +29,7 @@ from swarmtui.commands.docker_swarm.deploy.secrets import (
 from swarmtui.commands.docker_swarm.deploy.stages import plan_stages
 from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.options.risk import ACCEPT_RISK
-from swarmtui.commands.stack.export import restriction_hazards
+from swarmtui.commands.framework.options.risk import ACCEPT_RISK
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.stacks import check_stack_name
 from swarmtui.project.export.cluster_toml import unescape_dollars

@@ -8,8 +8,8 @@ import attrs
 from swarmtui.commands.docker_swarm.deploy.images import (
     Registries,
 )
+from swarmtui.commands.docker_swarm.deploy.translation import Translated
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.stack.translation import Translated
 
 
 @attrs.frozen(repr=False)  # it holds credentials

@@ -11,7 +11,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.commands.options.risk import Hazard
+from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.docker_swarm.validation import name_refusals
 from swarmtui.objects.specs import Dependency
 from swarmtui.objects.stacks import prefix_of, stack_of

@@ -59,15 +59,15 @@ from swarmtui.commands.docker_swarm.deploy.send import (
     docker_warnings,
 )
 from swarmtui.commands.docker_swarm.deploy.settled_specs import Comparison, settle_specs
+from swarmtui.commands.docker_swarm.deploy.translation import Translated
 from swarmtui.commands.docker_swarm.deploy.unchanged import find_unchanged, is_new_release
 from swarmtui.commands.docker_swarm.deploy.volumes import DeployPins, check_volumes
 from swarmtui.commands.docker_swarm.paused_updates import describe_resumption, find_failed_updates, resumption_hazard
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.options.risk import ACCEPT_RISK
 from swarmtui.commands.framework.output import Failure, Note
-from swarmtui.commands.options.risk import ACCEPT_RISK
-from swarmtui.commands.selection.files import PIPED_NAME
-from swarmtui.commands.stack.translation import Translated
+from swarmtui.commands.workspace.selection.files import PIPED_NAME
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.engine import version_numbers
 from swarmtui.health.stalled_update import repeated_deploy_warning

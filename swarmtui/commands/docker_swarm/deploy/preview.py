@@ -13,13 +13,13 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, HttpRequest, Response
-from swarmtui.commands.docker_api.server import ApiConnection
 from swarmtui.commands.docker_swarm.deploy.images import Registries
 from swarmtui.commands.docker_swarm.deploy.plan import IMAGE_LABEL, DeployPlan, get_labels
 from swarmtui.commands.docker_swarm.deploy.secrets import NewSwarmValue
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.docker_command import run_docker
+from swarmtui.docker_swarm.api_messages import VERSION_PREFIX, ApiError, HttpRequest, Response
+from swarmtui.docker_swarm.api_server import ApiConnection
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
 from swarmtui.docker_swarm.private_socket import serve_private_socket

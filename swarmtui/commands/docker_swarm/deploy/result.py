@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 import attrs
 
+from swarmtui.commands.cluster.query.problems import describe_stack, result_fields
 from swarmtui.commands.docker_swarm.dispatch import add_docker_flags
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.query.problems import describe_stack, result_fields
 from swarmtui.docker_swarm.errors import NoSwarmLeader, SwarmError
 from swarmtui.health.headline import headline
 from swarmtui.health.managers.quorum import QuorumHealth

@@ -18,9 +18,9 @@ from typing import Any
 import attrs
 from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
+from swarmtui.commands.cluster.resources.secrets import collect_rejection, read_value
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, external_name, get_labels
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.resources.secrets import collect_rejection, read_value
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.objects.credentials.finding import find_values

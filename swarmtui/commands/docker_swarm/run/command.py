@@ -6,6 +6,7 @@ from typing import Any
 
 import trio
 
+from swarmtui.commands.cluster.query.targets import find_service
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.run.ending import NeedsBufferedLog
 from swarmtui.commands.docker_swarm.run.options import OneOff, read_one_off
@@ -17,7 +18,6 @@ from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.signals import raising_on_signal
-from swarmtui.commands.query.targets import find_service
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedMode

@@ -6,7 +6,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.errors import WrongUsage
-from swarmtui.commands.options.one_off import ENTRYPOINT
+from swarmtui.commands.framework.options.one_off import ENTRYPOINT
 
 _DEPLOY_FIRST = "omit it, or change the service first with: swarmtui stack deploy STACK"
 REFUSED_OPTIONS = {

@@ -22,7 +22,7 @@ from collections.abc import Collection, Iterable, Sequence
 import attrs
 
 from swarmtui.commands.docker_swarm.volumes.mounts import SHARED_LABEL, LocalVolume, volumes_to_pin
-from swarmtui.commands.options.risk import Hazard
+from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.docker_swarm.volumes import NodeVolumes
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.records import Node, Service, Task

@@ -17,7 +17,7 @@ from swarmtui.commands.docker_swarm.volumes.mounts import (
     lists_path,
 )
 from swarmtui.commands.docker_swarm.volumes.pins import Findings, PinPlan, TaskChange
-from swarmtui.commands.options.risk import Hazard
+from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.objects.specs import Mount, ServiceSpec, replicas_of
 from swarmtui.util.prose import join_names
 

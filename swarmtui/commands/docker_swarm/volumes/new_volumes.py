@@ -18,7 +18,7 @@ from swarmtui.commands.docker_swarm.volumes.homes import (
     describe_unasked,
 )
 from swarmtui.commands.docker_swarm.volumes.mounts import volumes_to_pin
-from swarmtui.commands.options.risk import Hazard
+from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import ServiceSpec, replicas_of
 from swarmtui.objects.volume_pins import volumes_of

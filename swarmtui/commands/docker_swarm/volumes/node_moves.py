@@ -8,7 +8,7 @@ import attrs
 from swarmtui.commands.docker_swarm.volumes.homes import Home, allowed_nodes, is_in_service, join_nodes
 from swarmtui.commands.docker_swarm.volumes.mounts import SHARED_LABEL, label_value_with, volumes_to_pin
 from swarmtui.commands.docker_swarm.volumes.pins import PinPlan, TaskChange
-from swarmtui.commands.options.risk import Hazard
+from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.lifecycle import is_runnable

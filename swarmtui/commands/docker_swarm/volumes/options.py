@@ -6,7 +6,7 @@ Docker applies them only when it creates a volume on a node. A node that already
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
-from swarmtui.commands.options.risk import Hazard
+from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.volumes import NodeVolumes, VolumeCopy
 from swarmtui.objects.records import Node

@@ -8,7 +8,7 @@ import attrs
 from swarmtui.commands.docker_swarm.volumes.homes import Home, Survey, allowed_nodes, find_homes, join_nodes
 from swarmtui.commands.docker_swarm.volumes.mounts import SHARED_LABEL, label_value_with, volumes_to_pin
 from swarmtui.commands.docker_swarm.volumes.new_volumes import place_new_volumes
-from swarmtui.commands.options.risk import Hazard
+from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.specs import ServiceSpec, replicas_of
 from swarmtui.objects.states import FailureAction, UpdateOrder

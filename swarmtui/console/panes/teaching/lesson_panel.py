@@ -9,8 +9,8 @@ from textual.containers import Vertical
 from textual.widgets import Input
 
 from swarmtui.commands.framework.request_log import LoggedRequest, RequestState
-from swarmtui.commands.teaching.player import Player
-from swarmtui.commands.teaching.referee import Referee
+from swarmtui.commands.local.teaching.player import Player
+from swarmtui.commands.local.teaching.referee import Referee
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.caption import CAPTION_ROWS_MIN, caption_frame, wrap_paragraph
 from swarmtui.console.drawing.ink import Line, Span, line_width, one_line

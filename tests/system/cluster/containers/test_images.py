@@ -7,9 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from swarmtui.commands.images.build_context import BuildContext
+from swarmtui.commands.local.images.build_context import BuildContext
 from swarmtui.project.compose.build import Build
-from tests.commands.images.build_contexts import IGNORED, make_files
+from tests.commands.local.images.build_contexts import IGNORED, make_files
 from tests.support.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.support.waiting import wait_for
 from tests.system.cluster.containers.projects import box, compose, start_command

@@ -13,7 +13,7 @@ NOT_NEEDED = {
     "swarmtui.agent",
     "swarmtui.cli.follow_ups",
     "swarmtui.commands.framework.follow_ups",
-    "swarmtui.commands.options.service",
+    "swarmtui.commands.framework.options.service",
     "swarmtui.console",
     "swarmtui.manager",
     "swarmtui.node",

@@ -10,7 +10,7 @@ import pytest
 
 import swarmtui
 from swarmtui.client import StartFailed
-from tests.commands.temporary.projects import create
+from tests.commands.local.temporary.projects import create
 from tests.pytest_plugin.running import run_pytest
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for

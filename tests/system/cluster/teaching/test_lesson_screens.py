@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.teaching.catalogue import find_lesson, packaged_lessons
+from swarmtui.commands.local.teaching.catalogue import find_lesson, packaged_lessons
 from tests.console.support.real_terminal import on_terminal
 from tests.system.cluster.real_cluster import RealCluster
 from tests.system.cluster.teaching.student import PAGE_DOWN, Student

@@ -2,7 +2,7 @@
 
 import pytest
 
-from swarmtui.commands.teaching.catalogue import packaged_lessons
+from swarmtui.commands.local.teaching.catalogue import packaged_lessons
 from tests.lessons.samples import BEGINNING, exercise_with
 
 pytestmark = pytest.mark.cluster

@@ -9,7 +9,7 @@ import trio
 from swarmtui.cli.lesson import run_command
 from swarmtui.client.cluster import connect_to
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.teaching.player import Player
+from swarmtui.commands.local.teaching.player import Player
 from swarmtui.lessons.lesson import LessonStep
 from tests.system.virtual.programs.servers import ASSIGNED_PORT, OTHER_PORT, PORT, Observer, Servers
 from tests.system.virtual.world import simulated

@@ -343,7 +343,7 @@ async def test_a_restart_that_starts_the_dependency_leaves_its_caller_running(wo
 def change_file_during_watch(world: World, monkeypatch) -> None:
     world.write("worker.py", "")
     changed = [world.project / "worker.py"]
-    monkeypatch.setattr("swarmtui.commands.watch.actions.follow_changes", lambda _, report, *__: report(changed))
+    monkeypatch.setattr("swarmtui.commands.local.watch.actions.follow_changes", lambda _, report, *__: report(changed))
 
 
 @simulated

@@ -1,0 +1,106 @@
+"""Finds what has changed since `up`, for `status --wait`. This gathers the facts, and `differences` judges them.
+
+Each `up` records a reading: its files, its options, and the services that it applied. The files are read again in the
+same way, with the variables of that `up`. The shell of `status` matters only for those that hold secrets or configs.
+"""
+
+from collections.abc import Collection, Mapping
+from pathlib import Path
+
+from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.local.apply.changed_mounts import find_changed_mounts, mounts_to_apply
+from swarmtui.commands.local.apply.changed_values import find_changed_values
+from swarmtui.commands.local.apply.differences import (
+    Comparison,
+    Unapplied,
+    command_to_repeat,
+    describe_unapplied,
+    find_differences,
+    find_outdated_without_file,
+)
+from swarmtui.commands.local.apply.outdated_processes import find_outdated_processes
+from swarmtui.commands.local.apply.readings import current_files, live_variables, read_again
+from swarmtui.commands.workspace.loading.shell import shell_of_cluster
+from swarmtui.commands.workspace.selection.files import with_override
+from swarmtui.commands.workspace.selection.project import select_files_of
+from swarmtui.datadir.markers.given.file import read_readings
+from swarmtui.datadir.markers.given.withheld import withheld_names
+from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.records import Service
+
+
+async def find_unapplied(context: Context, names: Collection[str]) -> str:
+    """Say what `up` would change in these services, or in all that are not stopped. Return "" if nothing."""
+    directory = context.cluster.directory
+    tables = await fetch(context, "service", "task")
+    judged = {service.name: service for service in tables.services if _is_judged(service, names)}
+    shell = _shell_with_secrets(context, directory)
+    readings = read_readings(directory)
+    comparison = Comparison(
+        judged=judged,
+        outdated=_outdated_processes(context, judged, tables, shell) | _outdated_containers(context, judged, tables),
+        applied_names={*reading.services for reading in readings},
+        counts_new_services=not names,
+    )
+    found = []
+    for reading in readings:
+        judged_names = judged.keys() & reading.services.keys()
+        if not judged_names:
+            continue
+        try:
+            files = current_files(context, reading)
+            file = read_again(context, reading, files, shell)
+        except CommandFailed as error:
+            return f"the project's files are not applied: {error}"
+        changed_values = await find_changed_values(context, reading, file, judged_names)
+        if differences := find_differences(comparison, reading, file, changed_values):
+            files_to_name = () if _plain_up_reads(context, files) else files
+            command = command_to_repeat(reading, files_to_name, directory.parent, context.place.working_directory)
+            found.append(Unapplied(differences, command))
+    return describe_unapplied([*found, *find_outdated_without_file(comparison)])
+
+
+def _plain_up_reads(context: Context, files: tuple[Path, ...]) -> bool:
+    """Whether an `up` without -f would read these files, and not be refused for differing from the cluster's."""
+    selection = select_files_of(context, context.cluster.directory)
+    files_of_directory = selection.defaults
+    files_of_cluster = selection.files
+    if files != files_of_directory:
+        return False
+    # `up` takes in a compose.override.yaml that was created after the cluster.
+    has_gained_override = len(files_of_cluster) == 1 and files == with_override(files_of_cluster[0])
+    return files == files_of_cluster or has_gained_override
+
+
+def _is_judged(service: Service, names: Collection[str]) -> bool:
+    if names:
+        return service.name in names or service.id in names
+    return not service.stopped
+
+
+def _shell_with_secrets(context: Context, directory: Path) -> dict[str, str]:
+    """Return the variables that `up` saved. It saves none that holds a secret, so those are added."""
+    saved = shell_of_cluster(context, directory)
+    live = live_variables(context, directory)
+    if not saved:  # the state directory and the host are both unreadable, so nothing better is known
+        return live
+    secrets = {name: live[name] for name in withheld_names(directory) if name in live}
+    return secrets | dict(saved)
+
+
+def _outdated_processes(
+    context: Context, judged: Mapping[str, Service], tables: TableSnapshot, shell: Mapping[str, str]
+) -> dict[str, str]:
+    """A task that does not match its service is skipped, because it is about to be replaced."""
+    services = {service.id: service for service in judged.values()}
+    tasks = (task for task in tables.tasks if task.service_id in services)
+    staying = [task for task in tasks if matches_spec(task, services[task.service_id])]
+    return find_outdated_processes(context, services.values(), staying, shell)
+
+
+def _outdated_containers(context: Context, judged: Mapping[str, Service], tables: TableSnapshot) -> dict[str, str]:
+    """A likely edit does not count, because a program that rewrites its settings would fail every wait."""
+    mounts = find_changed_mounts(context, judged.values(), tables)
+    return {name: str(mount) for name, mount in mounts_to_apply(mounts, with_likely_edits=False).items()}

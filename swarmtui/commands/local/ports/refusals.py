@@ -1,0 +1,189 @@
+"""Finds evidence that a program which is about to start would reach another server than the project's own.
+
+Nothing is changed. The user asks for that server with `--no-deps`, or by scaling its service to 0 (`zero_replicas`).
+`_FINDERS`, at the end, says when each kind of evidence is looked for. `evidence` judges what the probes find.
+"""
+
+from collections.abc import Awaitable, Callable
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.local.ports.evidence.checkouts import judge_declared_ports, judge_default_ports
+from swarmtui.commands.local.ports.evidence.record import Evidence, problems_to_report
+from swarmtui.commands.local.ports.evidence.settings import judge_setting
+from swarmtui.commands.local.ports.evidence.taken_ports import (
+    judge_bound_port,
+    judge_old_port,
+    judge_port_of_other_cluster,
+    judge_unmovable_port,
+)
+from swarmtui.commands.local.ports.guarded import refuses_our_tasks
+from swarmtui.commands.local.ports.moved.choose import fixed_ports, reachable_ports
+from swarmtui.commands.local.ports.moved.missing_addresses import find_callers_without_address
+from swarmtui.commands.local.ports.problems import PortProblem, join_problems, missing_env_file
+from swarmtui.commands.local.ports.start import Start
+from swarmtui.commands.local.ports.taken.bound import find_taken_bound_ports
+from swarmtui.commands.local.ports.taken.by_cluster import (
+    find_other_cluster,
+    find_taken_by_clusters,
+)
+from swarmtui.commands.local.ports.taken.other_checkouts import find_checkout_holders, find_shared_ports
+from swarmtui.commands.local.ports.taken.port import TakenPort, dependencies_among
+from swarmtui.commands.local.ports.unserved_calls import find_unserved_call
+from swarmtui.commands.local.ports.zero_replicas import find_without_replicas
+from swarmtui.commands.workspace.loading.all_services import all_services
+from swarmtui.objects.fixed_ports import fixed_target_port
+from swarmtui.objects.moved_ports.address_text import USUAL_PORTS
+from swarmtui.objects.specs import ServiceSpec
+lazy from swarmtui.commands.local.ports.shared_networks import find_doubled_dependencies
+
+
+class _Finder(Struct, frozen=True):
+    """Probes the ports for one kind of evidence."""
+
+    find: Callable[[Context, Start], Awaitable[list[Evidence]]]
+    applies: Callable[[Start], bool] = lambda start: True
+    # Most finders are skipped in two cases. These flags keep one.
+    in_temporary: bool = False  # a temporary cluster has its own checks, in `commands.temporary`
+    with_no_deps: bool = False  # in any other cluster, that option asks for a server outside the project
+
+    def is_needed(self, start: Start) -> bool:
+        if start.is_temporary:
+            return self.in_temporary and self.applies(start)
+        if start.options.no_deps:
+            return self.with_no_deps and self.applies(start)
+        return self.applies(start)
+
+
+async def find_port_problem(context: Context, start: Start) -> PortProblem | None:
+    """Return the reasons to refuse the command, also those that it would meet after the advised --free-ports.
+
+    A call to a service that would not answer it is reported alone, before the finders run.
+    """
+    if problem := find_unserved_call(context, start.project, start.callers):
+        return problem
+    found = await _find_evidence(context, start)
+    if not found:
+        return None
+    if not start.moves_ports and any(evidence.problem.advises_free_ports for evidence in found):
+        found += await _find_evidence(context, replace(start, moves_ports=True))
+    problems = problems_to_report(found, missing_env_file(context, start.project))
+    return join_problems(problems, start.free_ports_advice)
+
+
+async def _find_evidence(context: Context, start: Start) -> list[Evidence]:
+    found = [*await finder.find(context, start) for finder in _FINDERS if finder.is_needed(start)]
+    if not found:
+        return []  # Reading the unselected services takes time, and most commands find no evidence.
+    without_replicas = find_without_replicas(start)
+    return [evidence for evidence in found if evidence.service not in without_replicas]
+
+
+async def _unmovable_ports(context: Context, start: Start) -> list[Evidence]:
+    """On a running cluster only another cluster counts, because the user may be running the service by hand."""
+    machine = context.machine
+    found = []
+    for spec in start.services.values():
+        for port in filter(None, map(fixed_target_port, spec.endpoint_spec.ports)):
+            holder = await find_other_cluster(context, port, start.project.directory)
+            if holder is None and not start.is_running and await machine.is_port_open(port):
+                holder = machine.find_port_holder(port)
+            if holder is not None:
+                found.append(judge_unmovable_port(start, spec, port, holder))
+    return found
+
+
+async def _dependencies_of_other_clusters(context: Context, start: Start) -> list[Evidence]:
+    dependencies = dependencies_among(start.services, start.callers)
+    taken_ports = await find_taken_by_clusters(context, dependencies, start.project.directory)
+    return [judge_port_of_other_cluster(start, taken) for taken in taken_ports]
+
+
+async def _shared_networks(context: Context, start: Start) -> list[Evidence]:
+    doubled = await find_doubled_dependencies(context, start.project, start.services)
+    return [Evidence(name, problem) for name, problem in doubled]
+
+
+async def _shared_settings(context: Context, start: Start) -> list[Evidence]:
+    """Find the variables and arguments that lead to another checkout's data."""
+    shared_ports = await find_shared_ports(context, start.project, start.callers)
+    return [judge_setting(start, shared, _all_by_name(start)) for shared in shared_ports if shared.may_change_data]
+
+
+async def _bound_dependencies(context: Context, start: Start) -> list[Evidence]:
+    """Find the dependencies that cannot bind their ports. swarmtui does not forward these, so callers would start."""
+    dependencies = [start.services[name] for name in start.callers_by_dependency()]
+    if start.moves_ports:  # only the ports that stay as they are
+        dependencies = [spec for spec in dependencies if fixed_ports([spec])]
+    found = []
+    for taken in await find_taken_bound_ports(context, start.project, dependencies):
+        cluster = taken.holder.cluster or await find_checkout_holders(context, start.project, [taken.port])
+        found.append(judge_bound_port(start, taken, is_held_by_cluster=bool(cluster)))
+    return found
+
+
+async def _callers_of_old_ports(context: Context, start: Start) -> list[Evidence]:
+    """Find the processes that would stay behind at a port that moves, where another program serves them."""
+    project = start.project
+    found = []
+    for port, name in start.old_ports().items():
+        callers = find_callers_without_address(context, project, name, start.callers)
+        if not callers or not await context.machine.is_port_open(port):
+            continue
+        holder = context.machine.find_port_holder(port)
+        if holder.belongs_to(project.directory):
+            continue
+        evidence = judge_old_port(
+            TakenPort(name, port, holder),
+            callers,
+            refuses_callers=refuses_our_tasks(context, holder),
+            lacks_env_file=missing_env_file(context, project) is not None,
+        )
+        if evidence is not None:
+            found.append(evidence)
+    return found
+
+
+async def _default_ports_of_other_checkouts(context: Context, start: Start) -> list[Evidence]:
+    """Probe the usual ports of servers, such as 5432, that the file does not mention."""
+    services = _all_by_name(start)
+    mentioned_ports = {*reachable_ports(services.values()), *start.old_ports()}
+    holders = await find_checkout_holders(context, start.project, set(USUAL_PORTS.values()) - mentioned_ports)
+    return judge_default_ports(start, holders, services)
+
+
+async def _ports_of_other_checkouts(context: Context, start: Start) -> list[Evidence]:
+    """Probe the ports of the file."""
+    disabled = start.project.disabled_names
+    ports = reachable_ports(spec for spec in all_services(start.project) if spec.name not in disabled)
+    holders = await find_checkout_holders(context, start.project, ports)
+    return judge_declared_ports(start, holders, ports, missing_env_file(context, start.project))
+
+
+def _all_by_name(start: Start) -> dict[str, ServiceSpec]:
+    return {spec.name: spec for spec in all_services(start.project)}
+
+
+# All that are needed run. `join_problems` keeps this order, except that it puts the advice to move the ports last.
+_FINDERS = (
+    # A program that binds a taken port itself cannot run, whatever it depends on.
+    _Finder(_unmovable_ports, lambda start: start.moves_ports, in_temporary=True, with_no_deps=True),
+    # On a running cluster, `commands.apply` holds back the services whose dependency's port is taken.
+    _Finder(
+        _dependencies_of_other_clusters,
+        lambda start: not start.is_running and not start.awaits_numbers,
+        in_temporary=True,
+        with_no_deps=True,
+    ),
+    # On a network that two checkouts share, a service's name may lead to either.
+    _Finder(_shared_networks, lambda start: start.project.has_containers, with_no_deps=True),
+    # Settings can be judged only once they have the numbers with which the programs will start.
+    _Finder(_shared_settings, lambda start: not start.awaits_numbers),
+    _Finder(_bound_dependencies),
+    _Finder(_callers_of_old_ports, lambda start: start.moves_ports),
+    _Finder(_default_ports_of_other_checkouts),
+    # Only processes matter here, because a container reaches its dependencies by name.
+    _Finder(_ports_of_other_checkouts, lambda start: not start.moves_ports and bool(start.process_names)),
+)

@@ -1,0 +1,6 @@
+"""The `stack` commands on a local cluster.
+
+files    reads a stack's files
+deploy   `stack deploy`
+removal  `stack rm`
+"""

@@ -1,1 +1,0 @@
-"""Computes the progress lines of `up` (`starting`) and `down` (`stopping`). `interpreter.progress` draws them."""
