@@ -1,6 +1,6 @@
 """The version of swarmtui. This module imports nothing."""
 
-__version__ = "0.21.0"
+__version__ = "0.22.0"
 
 FIRST_RELEASE = "0.1.0"
 

@@ -31,6 +31,8 @@ VERSION_0_15 (a408788f), VERSION_0_16 (5e2995f4), VERSION_0_17 (87d35125), VERSI
 
 VERSION_0_20 (commit ffb25c65e, on Python 3.11, still format 2): the same again, with its certificates and keys in the
 state directory.
+
+VERSION_0_21 (commit edc38b439, still format 2): the same again, with the values of variables encrypted in the log.
 """
 
 import json
@@ -116,6 +118,7 @@ VERSION_0_17 = StoredCluster("version-0.17.0", "sound", LAST_PORT + 14)
 VERSION_0_18 = StoredCluster("version-0.18.0", "strait", LAST_PORT + 15)
 VERSION_0_19 = StoredCluster("version-0.19.0", "channel", LAST_PORT + 16)
 VERSION_0_20 = StoredCluster("version-0.20.0", "cove", LAST_PORT + 17)
+VERSION_0_21 = StoredCluster("version-0.21.0", "fjord", LAST_PORT + 18)
 
 
 def expected(real: RealCluster, name: str) -> Any:

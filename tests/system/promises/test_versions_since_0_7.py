@@ -22,6 +22,7 @@ from tests.system.promises.released import (
     VERSION_0_18,
     VERSION_0_19,
     VERSION_0_20,
+    VERSION_0_21,
     StoredCluster,
     assert_has_the_stored_state,
 )
@@ -55,6 +56,7 @@ RELEASES = {
     "0.18.0": Release(VERSION_0_18, db_starts=3, mail_runs=2, election="n3 leader of term 4"),
     "0.19.0": Release(VERSION_0_19, db_starts=3, mail_runs=2, election="n3 leader of term 4"),
     "0.20.0": Release(VERSION_0_20, db_starts=3, mail_runs=3, election="n1 leader of term 4", killed="n3"),
+    "0.21.0": Release(VERSION_0_21, db_starts=3, mail_runs=2, election="n1 leader of term 5"),
 }
 
 
