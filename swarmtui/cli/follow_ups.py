@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 import trio
 from msgspec.structs import replace
 
-from swarmtui.commands.framework.command import Arguments, Command, Context
+from swarmtui.commands.framework.command import Arguments, Command
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import (
     ExamineRafts,
@@ -95,7 +96,9 @@ def _open_console(
             return DONE
         return run(replace(command, run=rest_of_up.finish), context, Arguments({}))
 
-    return open_console(console.directory, console.watch, rest_of_up, finish_command, share, selecting_options(context))
+    return open_console(
+        console.directory, console.watch, rest_of_up, finish_command, share, selecting_options(context.place)
+    )
 
 
 def _record_or_replay(request: MakeRecording | OpenReplay, terminal: Terminal, share: Share | None) -> int:

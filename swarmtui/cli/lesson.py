@@ -11,11 +11,11 @@ import attrs
 import trio
 
 from swarmtui.client.cluster import Cluster, connect_to
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenLesson
-from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.framework.output import Line, Note, Output
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.local.teaching.catalogue import find_lesson, load_tour
 from swarmtui.commands.local.teaching.own_cluster import lesson_cluster, with_fast_timings
@@ -139,12 +139,12 @@ async def check_lesson(context: Context, directory: Path, lesson: Lesson, player
             parts = (f"{page.place}:", page.verdict, page.text)
             context.out.show(Line(" ".join(part for part in parts if part)))
             for step in page.steps:
-                await _check_step(context, lesson, step, player, cluster)
+                await _check_step(context.out, lesson, step, player, cluster)
             course.turn_page(Turn(player.variables))
         nursery.cancel_scope.cancel()
 
 
-async def _check_step(context: Context, lesson: Lesson, step: LessonStep, player: Player, cluster: Cluster) -> None:
+async def _check_step(out: Output, lesson: Lesson, step: LessonStep, player: Player, cluster: Cluster) -> None:
     place = f"{lesson.name}: line {step.line}"
     referee = Referee(player)
     try:
@@ -156,4 +156,4 @@ async def _check_step(context: Context, lesson: Lesson, step: LessonStep, player
     finally:
         if referee.needed_no_solution:
             advice = "add a goal that only the solution reaches, or let the setup wait for its effect"
-            context.out.show(Note(f"warning: {place}: all goals hold before the student acts; {advice}"))
+            out.show(Note(f"warning: {place}: all goals hold before the student acts; {advice}"))

@@ -17,13 +17,16 @@ import attrs
 import trio
 
 from swarmtui.client.discovery import CLUSTER_VARIABLE
-from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Needs, Place, Risk
+from swarmtui.commands.framework.command import Arguments, Command, Needs, Risk
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.place import DockerTarget, Place
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.commands.workspace.selection.project import (
     ProjectNotStarted,
     describe_other_checkout,
+    describe_untrusted_cluster,
     select,
     selecting_options,
 )
@@ -82,6 +85,7 @@ def run(
         environment=os.environ,
         is_terminal=sys.stdin.isatty() and sys.stdout.isatty(),
         docker=DockerTarget(parsed.docker, parsed.may_write) if parsed.docker else None,
+        read_input=cache(_read_standard_input),
     )
     place, arguments = with_global_options(parsed, place)
     command = parsed.command
@@ -93,14 +97,14 @@ def run(
         arguments = Arguments.of(command.parameters)
     if machine is None:
         machine = ThisMachine()
-    context = Context(out=terminal, place=place, machine=machine, read_input=cache(_read_standard_input))
+    context = Context(out=terminal, place=place, machine=machine)
     context.prints_cells = terminal.form.style in (Style.TABLE, Style.PLAIN)
     can_ask = place.is_terminal
     if parsed.docker:  # ask for confirmation even if standard output is a pipe
         can_ask = sys.stdin.isatty() and sys.stderr.isatty()
     context.confirm = _confirm if can_ask else None
     try:
-        with command_pipes(command, context):
+        with command_pipes(command, context.out):
             code = _run_in_trio(command, context, arguments, when_done)
             if code == DONE and context.follow_up is not None:
                 code = run_follow_up(command, context, arguments, terminal, _run_in_trio)
@@ -164,7 +168,9 @@ async def execute(
         await run_on_docker(command, context, arguments)
         return
     if isinstance(context.out, Terminal):
-        context.out.selection = selecting_options(context)
+        context.out.selection = selecting_options(context.place)
+    if warning := describe_untrusted_cluster(context.place, context.machine):
+        context.out.show(Note(warning))
     if command.needs is Needs.NOTHING:
         await command.run(context, arguments)
         return
@@ -172,16 +178,17 @@ async def execute(
         await wait_for_project(context, arguments)
     scope = command_scope(command, arguments)
     try:
-        directory = select(context, scope).directory
+        directory = select(context.place, context.machine, scope).directory
     except ProjectNotStarted as error:
         if accept_teardown(context, command, arguments, str(error)):
             return
         raise
-    if note := describe_other_checkout(context, directory):
+    if note := describe_other_checkout(context.place, directory):
         context.out.show(Note(note))
     # A command that may change something must not act on a cluster that was created for another project.
     if command.risk is not Risk.READ or scope is Scope.OWN_CLUSTER:
-        refuse_other_project(context, directory, command_intent(command, arguments))
+        for note in refuse_other_project(context.place, context.machine, directory, command_intent(command, arguments)):
+            context.out.show(Note(note))
     is_stopped = not context.machine.is_running(directory)
     if is_stopped and await run_without_cluster(context, command, arguments, directory):
         return

@@ -11,9 +11,11 @@ import attrs
 import trio
 
 from swarmtui.client import Cluster, NoCluster
-from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Place
+from swarmtui.commands.framework.command import Arguments, Command
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import CollectedOutput, Document, Item, Note, Output, WaitProgress
+from swarmtui.commands.framework.output import Document, Item, Note, Output, WaitProgress
+from swarmtui.commands.framework.place import DockerTarget, Place
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
@@ -81,7 +83,7 @@ def _selects_no_other_cluster(parsed: Parsed, directory: Path | None) -> bool:
     if not place.selector and not place.project.paths:
         return True
     try:
-        selected = select(Context(out=CollectedOutput(), place=place, machine=ThisMachine()), Scope.OWN_CLUSTER)
+        selected = select(place, ThisMachine(), Scope.OWN_CLUSTER)
     except CommandFailed, NoCluster:
         return False
     return directory is not None and is_same_directory(selected.directory, directory)
@@ -104,7 +106,7 @@ async def run_captured(
         )
         if request_log is not None:
             context.request_log = request_log
-        with command_pipes(command, context):
+        with command_pipes(command, context.out):
             await run_with_prompt(command, context, arguments)
 
     return await _capture(words, run, lambda: cluster.clock.move_on_after(COMMAND_TIMEOUT_S))

@@ -5,9 +5,11 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.framework.command import DELETED_DIRECTORY, Arguments, Command, Context, Place, ProjectOptions
+from swarmtui.commands.framework.command import Arguments, Command
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.options.project import FILE_OPTIONS
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.output import Note, Output
+from swarmtui.commands.framework.place import DELETED_DIRECTORY, Place, ProjectOptions
 from swarmtui.interpreter.grammar import Parsed
 from swarmtui.parsing.user_files import SLOW_WRITER_TIMEOUT_S, reading_pipes_once
 lazy from swarmtui.commands.cluster.query.confirmation import confirm_and_run
@@ -50,11 +52,11 @@ def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]
     return attrs.evolve(place, selector=parsed.cluster or place.selector, project=project), arguments
 
 
-def command_pipes(command: Command, context: Context) -> AbstractContextManager[None]:
+def command_pipes(command: Command, out: Output) -> AbstractContextManager[None]:
     """Read each named pipe once for this command. One that starts services waits for a slow writer."""
 
     def announce_wait(path: Path) -> None:
-        context.out.show(Note(f"waiting up to {SLOW_WRITER_TIMEOUT_S:g} s for the program that writes {path}"))
+        out.show(Note(f"waiting up to {SLOW_WRITER_TIMEOUT_S:g} s for the program that writes {path}"))
 
     return reading_pipes_once(announce_wait if command.words in STARTING_COMMANDS else None)
 

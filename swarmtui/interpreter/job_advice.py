@@ -1,7 +1,7 @@
 """Rewords "no such service" if the name is that of a manual job, which only the project's file knows."""
 
 from swarmtui.commands.cluster.query.targets import UnknownTarget
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, Reworded
 from swarmtui.commands.workspace.selection.project import select_files_of
 from swarmtui.util.errors import ExpectedError
@@ -21,10 +21,10 @@ def with_job_advice(context: Context, raised: Exception) -> Exception:
 def _describe_job(context: Context, name: str) -> str:
     """Return "" if the name is not that of a manual job, or if the files cannot be read."""
     try:
-        selection = select_files_of(context, context.cluster.directory)
+        selection = select_files_of(context.place, context.machine, context.cluster.directory)
         if not selection.files:
             return ""
-        file = read_cluster_project(context, selection, context.cluster.manifest)
+        file = read_cluster_project(context.place, context.machine, selection, context.cluster.manifest)
     except ExpectedError:
         return ""
     return describe_manual_job(file, name)

@@ -14,7 +14,8 @@ from swarmtui.commands.cluster.logs.sources import resolve_sources
 from swarmtui.commands.cluster.logs.task_output import show_stored_logs
 from swarmtui.commands.cluster.query.targets import find_service
 from swarmtui.commands.cluster.query.views import fetch, fetch_view
-from swarmtui.commands.framework.command import Arguments, Command, Context
+from swarmtui.commands.framework.command import Arguments, Command
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Item, Line, Note, Output
@@ -72,7 +73,7 @@ def accept_teardown(context: Context, command: Command, arguments: Arguments, re
         return False
     parameter_name = "names" if command.words == "rm" else "targets"
     if names := arguments.get_texts(parameter_name):
-        file, _ = read_project(context, UpOptions())
+        file, _ = read_project(context.place, context.machine, UpOptions())
         if not {*file.services, *file.inactive_services}.issuperset(names):
             return False
     context.out.show(Note(reason))

@@ -15,7 +15,6 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.advice import with_selection
-from swarmtui.commands.framework.command import DUMB_TERMINALS
 from swarmtui.commands.framework.errors import OutputLost, WrongUsage
 from swarmtui.commands.framework.output import (
     Document,
@@ -28,6 +27,7 @@ from swarmtui.commands.framework.output import (
     ProjectProgress,
     WaitProgress,
 )
+from swarmtui.commands.framework.place import DUMB_TERMINALS
 from swarmtui.interpreter.formats import Format, Style, listing_lines, render_template, to_json
 from swarmtui.interpreter.output_fields import FAILURES_FIELD, NO_FIELDS, OutputFields, field_names
 from swarmtui.interpreter.progress import LiveProgress, PlainProgress

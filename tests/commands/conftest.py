@@ -8,8 +8,9 @@ from typing import Any
 
 import pytest
 
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.framework.place import Place
 from swarmtui.interpreter.execution import with_global_options
 from swarmtui.interpreter.grammar import parse, split_line
 from tests.commands.fake_answers import NOW
@@ -39,14 +40,19 @@ def run_command(machine: FakeMachine, tmp_path: Path) -> Callable[..., Awaitable
         assert parsed.command is not None
         out = run.out = CollectedOutput()  # type: ignore[attr-defined] # what was shown before an error
         start = changes.get("start", tmp_path)
-        place = Place(None, start, run.environment, is_terminal=changes.get("is_terminal", False))
+        place = Place(
+            None,
+            start,
+            run.environment,
+            is_terminal=changes.get("is_terminal", False),
+            read_input=lambda limit: read_input[:limit],
+        )
         place, arguments = with_global_options(parsed, place)
         context = Context(
             out=out,
             place=place,
             machine=machine,
             connected_cluster=machine.cluster,
-            read_input=lambda limit: read_input[:limit],
             confirm=changes.get("confirm"),
             wall=run.wall,
         )

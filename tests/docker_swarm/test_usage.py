@@ -6,8 +6,9 @@ import pytest
 import trio
 
 from swarmtui.commands.docker_swarm.dispatch import run_on_docker
-from swarmtui.commands.framework.command import Context, DockerTarget, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import CollectedOutput, Listing, Note
+from swarmtui.commands.framework.place import DockerTarget, Place
 from swarmtui.console.live.swarm_link import USAGE_CALLS_MAX, USAGE_INTERVAL_S, USAGE_LOGIN_PAUSE_S
 from swarmtui.docker_swarm import transport
 from swarmtui.docker_swarm.client import connect

@@ -11,8 +11,9 @@ import trio
 
 from swarmtui.cli.lesson import run_command
 from swarmtui.client.cluster import Cluster, connect_to
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.teaching import visitor
 from swarmtui.commands.local.teaching.catalogue import find_lesson
 from swarmtui.commands.local.teaching.own_cluster import start_cluster

@@ -6,7 +6,7 @@ import trio
 
 from swarmtui.commands.cluster.resources.cluster_networks import Network
 from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.api_messages import ApiError
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER
@@ -21,7 +21,7 @@ UNATTACHED_PREFIX = "ep-"  # the engine lists an endpoint with this prefix while
 async def remove_bridge(context: Context, network: Network) -> None:
     """Remove the bridge of a network that no service uses, once its last tasks have stopped. Raises ApiError."""
     deadline = trio.current_time() + STOP_LIMIT_S
-    while obstacle := await ask_engine(context, partial(_try_to_remove, network, context.cluster.manifest)):
+    while obstacle := await ask_engine(context.place, partial(_try_to_remove, network, context.cluster.manifest)):
         if trio.current_time() >= deadline:
             raise ApiError(f"network {network.name} {obstacle}")
         await trio.sleep(POLL_INTERVAL_S)

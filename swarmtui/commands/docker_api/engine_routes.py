@@ -23,7 +23,8 @@ from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
 from swarmtui.commands.docker_api.logs import task_logs
 from swarmtui.commands.docker_api.posted_volumes import name_for_container, refuse_short_name
 from swarmtui.commands.docker_api.reads import read_tables
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.interactive.one_off import first_node_environment
@@ -45,8 +46,8 @@ def is_upload(request: HttpRequest) -> bool:
     return request.method in ("POST", "PUT") and bool(_UPLOADS.fullmatch(VERSION_PREFIX.sub("", request.path)))
 
 
-async def forward(context: Context, request: HttpRequest) -> Forward:
-    return await _forward_as(context, request, request.target, request.body)
+async def forward(place: Place, request: HttpRequest) -> Forward:
+    return await _forward_as(place, request, request.target, request.body)
 
 
 async def container_logs(context: Context, request: HttpRequest) -> Forward | StreamedResponse:
@@ -55,11 +56,11 @@ async def container_logs(context: Context, request: HttpRequest) -> Forward | St
     If a task's container has the log driver `none`, the engine has no output for it, so send what its node has stored.
     For any other container, pass the request on.
     """
-    container = JsonFields(await ask_engine(context, lambda engine: engine.inspect(quote(request.name))) or {})
+    container = JsonFields(await ask_engine(context.place, lambda engine: engine.inspect(quote(request.name))) or {})
     labels = container["Config"].mapping("Labels")
     driver = container["HostConfig"]["LogConfig"].text("Type")
     if driver != "none" or not labels.get(NODE) or labels.get(CLUSTER) != context.cluster.manifest.id:
-        return await forward(context, request)
+        return await forward(context.place, request)
     if request.get_time("until"):
         raise ApiError("--until is not supported by swarmtui for a task's container", HTTPStatus.NOT_IMPLEMENTED)
     return await task_logs(context, attrs.evolve(request, name=labels[TASK]))
@@ -79,7 +80,7 @@ async def refuse_volume_prune(context: Context, request: HttpRequest) -> Forward
 
 async def remove_volume(context: Context, request: HttpRequest) -> Forward:
     await refuse_short_name(context, request.name)
-    return await forward(context, request)
+    return await forward(context.place, request)
 
 
 async def create_container(context: Context, request: HttpRequest) -> Forward:
@@ -98,14 +99,14 @@ async def create_container(context: Context, request: HttpRequest) -> Forward:
         requested_names.append(mode)
     names = await _engine_names(context, request, requested_names)
     if not names and body == request.json():  # no network or volume needs another name
-        return await forward(context, request)
+        return await forward(context.place, request)
     if isinstance(mode, str):
         body["HostConfig"]["NetworkMode"] = names.get(mode, mode)
     if endpoints:
         body["NetworkingConfig"]["EndpointsConfig"] = {
             names.get(name, name): endpoint for name, endpoint in endpoints.items()
         }
-    return await _forward_as(context, request, request.target, msgspec.json.encode(body))
+    return await _forward_as(context.place, request, request.target, msgspec.json.encode(body))
 
 
 async def _rename_volumes(context: Context, host_config: Json) -> None:
@@ -131,7 +132,7 @@ async def connect_or_disconnect(context: Context, request: HttpRequest) -> Forwa
     engine_names = await _engine_names(context, request, [request.name])
     name = engine_names.get(request.name, request.name)
     prefix, _, action = request.target.partition("?")[0].rsplit("/", 2)
-    return await _forward_as(context, request, f"{prefix}/{quote(name)}/{action}", request.body)
+    return await _forward_as(context.place, request, f"{prefix}/{quote(name)}/{action}", request.body)
 
 
 async def _engine_names(context: Context, request: HttpRequest, names: Iterable[str]) -> dict[str, str]:
@@ -143,7 +144,7 @@ async def _engine_names(context: Context, request: HttpRequest, names: Iterable[
     }
     if not requested_names:  # Such a container needs no quorum.
         return {}
-    networks = await cluster_networks(context, (await read_tables(context, "service")).services)
+    networks = await cluster_networks(context.cluster, (await read_tables(context, "service")).services)
     engine_names = {}
     for network in networks:
         if network.name in requested_names:
@@ -159,7 +160,7 @@ async def _create_in_engine(context: Context, request: HttpRequest, network: Net
     directory = context.cluster.directory
     env = first_node_environment(directory.parent, manifest, context.place.environment)
     try:
-        async with connect_to_engine(_find_engine(context, request)) as engine, cluster_lock(env):
+        async with connect_to_engine(_find_engine(context.place, request)) as engine, cluster_lock(env):
             created = await ensure_network(engine, network.spec, manifest, network.stack, fix_subnet=True)
             if not node_engines(directory):  # so that `down` removes the network
                 record_engine(engine, env, {"HostConfig": {"Mounts": []}})
@@ -168,9 +169,9 @@ async def _create_in_engine(context: Context, request: HttpRequest, network: Net
     return str(created["Name"])
 
 
-async def _forward_as(context: Context, request: HttpRequest, target: str, body: bytes) -> Forward:
+async def _forward_as(place: Place, request: HttpRequest, target: str, body: bytes) -> Forward:
     """Connect to the engine, and return the response that sends it the request with this target and body."""
-    address = _find_engine(context, request)
+    address = _find_engine(place, request)
     try:
         # The docker command has negotiated its API version with swarmtui, not with the engine. The engine would refuse
         # a version above its own, so lower the version in the path if necessary.
@@ -194,9 +195,9 @@ async def _open_stream(address: str) -> trio.SocketStream:
     return await trio.open_tcp_stream(parts.hostname or "", parts.port or 0)
 
 
-def _find_engine(context: Context, request: HttpRequest) -> str:
+def _find_engine(place: Place, request: HttpRequest) -> str:
     try:
-        return find_engine(context.place.environment)
+        return find_engine(place.environment)
     except NoEngine as error:
         raise _no_engine(request, error) from None
 

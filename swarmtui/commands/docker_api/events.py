@@ -11,7 +11,7 @@ import msgspec
 import trio
 
 from swarmtui.commands.cluster.query.filters import Match, apply_filters, label_matches
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Json, Send, StreamedResponse
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Config, Node, Secret, Service

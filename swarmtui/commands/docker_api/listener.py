@@ -10,7 +10,7 @@ import trio
 
 from swarmtui.commands.docker_api.engine_routes import is_upload
 from swarmtui.commands.docker_api.routes import route_request, to_api_error
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.docker_swarm.api_server import ApiConnection
 from swarmtui.engine.address import OWN_API_PREFIX
@@ -25,7 +25,7 @@ async def serve_api(context: Context, name: str) -> AsyncIterator[str]:
 
     async def serve(stream: trio.SocketStream) -> None:
         answer = partial(route_request, context)
-        explain = partial(to_api_error, context)
+        explain = partial(to_api_error, context.out)
         await ApiConnection(stream, answer, explain, is_upload=is_upload).serve()
 
     path = f"{local_sockets.socket_directory()}/{OWN_API_PREFIX}{name}"

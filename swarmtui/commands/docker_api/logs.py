@@ -10,7 +10,8 @@ from swarmtui.commands.cluster.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.commands.cluster.query.inspect_json import format_api_time
 from swarmtui.commands.cluster.query.targets import TargetKind
 from swarmtui.commands.docker_api.reads import find_object, read_tables
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import Document, Item
 from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Send, StreamedResponse

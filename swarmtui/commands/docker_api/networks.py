@@ -25,7 +25,7 @@ from swarmtui.commands.docker_api.bridges import remove_bridge
 from swarmtui.commands.docker_api.fields import NETWORK, split_known_fields
 from swarmtui.commands.docker_api.network_json import INGRESS, members_json, network_json
 from swarmtui.commands.docker_api.reads import find_object, read_tables
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Json, Response
 from swarmtui.docker_swarm.fields import JsonFields
@@ -48,8 +48,8 @@ FILTERS: Mapping[str, Match[Network]] = {
 
 async def all_networks(context: Context, services: Sequence[Service]) -> list[Network]:
     """Return the networks that a service can join. Of two networks with the same name, the cluster's is used."""
-    networks = list(await ask_engine(context, _engine_networks) or ())
-    networks += await cluster_networks(context, services)
+    networks = list(await ask_engine(context.place, _engine_networks) or ())
+    networks += await cluster_networks(context.cluster, services)
     return list({network.name: network for network in networks}.values())
 
 
@@ -82,7 +82,7 @@ async def inspect(context: Context, request: HttpRequest) -> Response:
     tables = await read_tables(context, "service", "task")
     manifest = context.cluster.manifest
     network = find_network(request.name, await _listed_networks(context, tables.services))
-    in_engine = await ask_engine(context, partial(_inspect_in_engine, network, manifest)) or {}
+    in_engine = await ask_engine(context.place, partial(_inspect_in_engine, network, manifest)) or {}
     members = members_json(network, in_engine, tables, manifest, verbose=request.get_flag("verbose"))
     return Response(network_json(network) | members)
 
@@ -110,7 +110,7 @@ async def create(context: Context, request: HttpRequest) -> Response:
     name = network.name
     if name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS):
         raise ApiError(f"{name} is a pre-defined network and cannot be created", HTTPStatus.FORBIDDEN)
-    existing_networks = await cluster_networks(context, (await read_tables(context, "service")).services)
+    existing_networks = await cluster_networks(context.cluster, (await read_tables(context, "service")).services)
     if all(existing.name != name for existing in existing_networks):
         # An earlier network of this name may have left its bridge.
         await remove_bridge(context, network)

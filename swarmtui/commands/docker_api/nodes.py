@@ -10,7 +10,7 @@ from swarmtui.commands.cluster.query.inspect_json import manager_fields
 from swarmtui.commands.cluster.query.listings import manager_status
 from swarmtui.commands.docker_api.fields import NODE, split_known_fields
 from swarmtui.commands.docker_api.reads import check_version, find_object, read_tables, versioned_json
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Json, Response
 from swarmtui.docker_swarm.specs import read_node_spec
 from swarmtui.objects.operations import Transaction, Update

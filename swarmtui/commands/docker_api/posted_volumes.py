@@ -9,7 +9,7 @@ import attrs
 
 from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
 from swarmtui.commands.docker_api.volume_choice import InEngine, choose_volume
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.datadir.markers.kept_volumes import keep_volume
 from swarmtui.docker_swarm.api_messages import ApiError
@@ -42,7 +42,7 @@ async def with_chosen_volumes(
     for index, mount in enumerate(mounts):
         if not (task.is_container and is_named_volume(mount)) or mount.external:
             continue
-        in_engine = await ask_engine(context, partial(_look_up, mount, manifest))
+        in_engine = await ask_engine(context.place, partial(_look_up, mount, manifest))
         choice = choose_volume(mount, stack, old_mounts, all_mounts, in_engine)
         mounts[index] = attrs.evolve(mount, external=choice.is_external)
         if choice.volume_to_keep:
@@ -90,7 +90,7 @@ async def _find_under_other_name(context: Context, name: str) -> InEngine | None
     if not _VOLUME_NAME.fullmatch(name):
         return None
     mount = Mount(MountType.VOLUME, name, "")
-    in_engine = await ask_engine(context, partial(_look_up, mount, context.cluster.manifest))
+    in_engine = await ask_engine(context.place, partial(_look_up, mount, context.cluster.manifest))
     if in_engine is None or not in_engine.has_cluster_volume or in_engine.full_name == name:
         return None
     return in_engine

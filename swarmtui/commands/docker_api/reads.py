@@ -8,7 +8,7 @@ from typing import Protocol
 from swarmtui.client.errors import Conflict
 from swarmtui.commands.cluster.query.inspect_json import to_api_json
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Json
 from swarmtui.objects.records import Record
 

@@ -21,8 +21,8 @@ from swarmtui.commands.docker_api import (
     system,
     tasks,
 )
-from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.context import Context
+from swarmtui.commands.framework.output import Note, Output
 from swarmtui.docker_swarm.api_messages import (
     API_VERSION_MIN,
     VERSION_PREFIX,
@@ -102,7 +102,7 @@ async def route_request(context: Context, request: HttpRequest) -> Response | St
         if match := re.fullmatch(pattern.replace("NAME", "([^/]+)"), line):
             return await handler(context, attrs.evolve(request, name="".join(match.groups())))
     if engine_routes.ENGINE_PATHS.fullmatch(path):
-        return await engine_routes.forward(context, request)
+        return await engine_routes.forward(context.place, request)
     # The words "not supported" make `docker inspect` try the next kind of object.
     advice = "it serves a swarm's objects and events, and the engine's containers, images and volumes"
     if path.startswith("/swarm"):
@@ -118,7 +118,7 @@ def _strip_api_version(path: str) -> str:
     return path[match.end() :]
 
 
-def to_api_error(context: Context, error: BaseException) -> ApiError:
+def to_api_error(out: Output, error: BaseException) -> ApiError:
     """Return the response for an error. The traceback of an unexpected error is also shown as notes."""
     if isinstance(error, ApiError):
         return error
@@ -127,5 +127,5 @@ def to_api_error(context: Context, error: BaseException) -> ApiError:
     if isinstance(error, ExpectedError):
         return ApiError(str(error), _STATUS_OF_EXIT_CODE.get(error.exit_code, HTTPStatus.BAD_REQUEST))
     for line in "".join(traceback.format_exception(error)).splitlines():
-        context.out.show(Note(line))
+        out.show(Note(line))
     return ApiError(f"unexpected error in swarmtui: {error!r}", HTTPStatus.INTERNAL_SERVER_ERROR)

@@ -10,7 +10,7 @@ from swarmtui.commands.cluster.query.filters import Match, apply_filters, label_
 from swarmtui.commands.cluster.resources.secrets import require_same_value, value_store
 from swarmtui.commands.docker_api.fields import VALUE, split_known_fields
 from swarmtui.commands.docker_api.reads import check_version, find_object, read_tables, versioned_json
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Response
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Config, Secret
@@ -39,7 +39,9 @@ async def create(kind: str, context: Context, request: HttpRequest) -> Response:
     if not data:
         raise ApiError(f"{kind} data must be larger than 0 bytes")
     await read_tables(context, "cluster")  # waits until there is a leader
-    return Response({"ID": await value_store(context, kind).create(name, data, labels=labels)}, HTTPStatus.CREATED)
+    return Response(
+        {"ID": await value_store(context.cluster, kind).create(name, data, labels=labels)}, HTTPStatus.CREATED
+    )
 
 
 async def update(kind: str, context: Context, request: HttpRequest) -> Response:
@@ -48,14 +50,14 @@ async def update(kind: str, context: Context, request: HttpRequest) -> Response:
     Unchanged data is ignored, because each `docker stack deploy` posts it again.
     """
     stored = find_object(kind, request.name, await _read_newest_versions(kind, context))
-    values = value_store(context, kind)
+    values = value_store(context.cluster, kind)
     check_version(request, stored)
     name, labels, data = _parse_name_labels_and_data(kind, request)
     if name != stored.name:
         raise ApiError(f"a {kind} cannot be renamed")
     # A stack may use a secret or config that it does not own, but must not change it.
     if data and stack_of(labels) not in ("", stack_of(stored.labels)):
-        require_same_value(context, stored, data)
+        require_same_value(context.cluster, stored, data)
     elif data and data != stored.data:
         await values.stage(name, data, labels=labels)
         await values.roll_out(name)
@@ -67,7 +69,7 @@ async def update(kind: str, context: Context, request: HttpRequest) -> Response:
 
 
 async def remove(kind: str, context: Context, request: HttpRequest) -> Response:
-    values = value_store(context, kind)
+    values = value_store(context.cluster, kind)
     stored = find_object(kind, request.name, await _read_newest_versions(kind, context))
     await values.remove(stored.name)
     return Response(status=HTTPStatus.NO_CONTENT)

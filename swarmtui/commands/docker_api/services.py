@@ -17,7 +17,7 @@ from swarmtui.commands.docker_api.posted_volumes import with_chosen_volumes
 from swarmtui.commands.docker_api.reads import check_version, find_object, read_tables
 from swarmtui.commands.docker_api.service_json import idle_reason, service_json, spec_json, task_counts_json
 from swarmtui.commands.docker_api.spec_patch import patch_spec
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Json, Response
 from swarmtui.docker_swarm.validation import service_refusals
@@ -82,7 +82,7 @@ async def update(context: Context, request: HttpRequest) -> Response:
     is_forced = spec.task_template.force_update != service.spec.task_template.force_update
     renewal = Renewal.of([service.name]) if is_forced else NO_RENEWAL
     service = await change_and_renew(
-        context, service, lambda current: _with_spec(current, spec), renewal, require_same_spec=True
+        context.cluster, service, lambda current: _with_spec(current, spec), renewal, require_same_spec=True
     )
     if reason := idle_reason(service):
         warnings.append(reason)

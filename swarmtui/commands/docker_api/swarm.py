@@ -8,7 +8,7 @@ import attrs
 from swarmtui.commands.cluster.query.quorum_advice import FORCE_NEW_CLUSTER
 from swarmtui.commands.docker_api.fields import INTEGER, split_known_fields
 from swarmtui.commands.docker_api.reads import check_version, read_tables, versioned_json
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.api_messages import ApiError, HttpRequest, Json, Response
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.objects.operations import Transaction, Update

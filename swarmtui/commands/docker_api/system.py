@@ -9,7 +9,7 @@ from swarmtui.commands.cluster.query.listings import manager_status
 from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.docker_api.nodes import node_ip_address
 from swarmtui.commands.docker_api.swarm import swarm_json
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.api_messages import API_VERSION, API_VERSION_MIN, HttpRequest, Json, Response
 from swarmtui.objects.states import NodeRole
 from swarmtui.util.natural_order import natural_sort_key

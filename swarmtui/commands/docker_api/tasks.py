@@ -7,7 +7,7 @@ from swarmtui.commands.cluster.query.inspect_json import to_api_json
 from swarmtui.commands.cluster.query.views import TableSnapshot
 from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.docker_api.service_json import template_json
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.api_messages import HttpRequest, Json, Response
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.matching import matches_spec

@@ -6,19 +6,21 @@ If no question is asked, its warnings are printed instead.
 from collections.abc import Awaitable, Callable, Sequence
 
 from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.framework.command import YES, Arguments, Context, QuorumEffect
+from swarmtui.commands.framework.command import YES, Arguments, QuorumEffect
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import PredictedEffect, TargetView, describe_quorum
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.util.screen_text import one_line
+lazy from swarmtui.docker_swarm.client import DockerSwarm
 
 
 def needs_confirmation(context: Context, arguments: Arguments) -> bool:
     return context.confirm is not None and not arguments.get(YES)
 
 
-def format_announcement(context: Context, action: str, details: Sequence[str]) -> str:
-    lines = (f"Docker swarm {context.swarm.context}: {action}", *details)
+def format_announcement(swarm: DockerSwarm, action: str, details: Sequence[str]) -> str:
+    lines = (f"Docker swarm {swarm.context}: {action}", *details)
     return "\n  ".join(one_line(line) for line in lines if line)
 
 
@@ -47,7 +49,7 @@ async def confirm(
         view = await read_view(context.swarm, tasks=effects is not None)
         effect_lines = effects(view) if effects else ()
         quorum = quorum_effect(view) or f"quorum is not affected: {describe_quorum(view)}"
-        return format_announcement(context, action, [*details, *warnings, *effect_lines, quorum])
+        return format_announcement(context.swarm, action, [*details, *warnings, *effect_lines, quorum])
 
     if needs_confirmation(context, arguments):
         await _ask_until_unchanged(context, make_question)

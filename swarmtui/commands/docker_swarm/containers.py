@@ -6,20 +6,19 @@ from swarmtui.commands.cluster.query.running_task import enterable_tasks
 from swarmtui.commands.cluster.query.targets import NodeTarget, TargetKind, TaskTarget, has_process, node_names, resolve
 from swarmtui.commands.docker_swarm.docker_cli import docker_command_line
 from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import NoSwarmLeader
 
 
-async def locate_container(context: Context, word: str) -> tuple[str, str]:
+async def locate_container(swarm: DockerSwarm, word: str) -> tuple[str, str]:
     """Return the Docker context and the container ID of a task, or of a service's first task that can be reached."""
-    if not context.swarm.cluster_id:  # it had no leader a moment ago, and Docker may take 20 s to say so again
-        raise _no_leader_error(context.swarm, word)
+    if not swarm.cluster_id:  # it had no leader a moment ago, and Docker may take 20 s to say so again
+        raise _no_leader_error(swarm, word)
     try:
-        view = await read_view(context.swarm, tasks=True)
+        view = await read_view(swarm, tasks=True)
     except NoSwarmLeader:
-        raise _no_leader_error(context.swarm, word) from None
+        raise _no_leader_error(swarm, word) from None
     target = resolve(word, view, (TargetKind.TASK, TargetKind.SERVICE))
     assert not isinstance(target, NodeTarget)
     tasks = [task for task in enterable_tasks(view, target) if has_process(task) and task.status.container_id]
@@ -29,12 +28,12 @@ async def locate_container(context: Context, word: str) -> tuple[str, str]:
             f"{word} is not running; see: swarmtui ps; "
             f"to run a command in a new container, use: swarmtui run {service_name} COMMAND"
         )
-    contexts = await context.swarm.find_contexts({task.node_id for task in tasks})
+    contexts = await swarm.find_contexts({task.node_id for task in tasks})
     for task in tasks:
         if task.node_id in contexts:
             return contexts[task.node_id], task.status.container_id
     node = node_names(view).get(tasks[0].node_id, tasks[0].node_id)
-    advice = context.swarm.advise_contexts([node])
+    advice = swarm.advise_contexts([node])
     raise CommandFailed(f"{word} runs on {node}, which no named context reaches; {advice}")
 
 

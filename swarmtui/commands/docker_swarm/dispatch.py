@@ -8,7 +8,8 @@ import attrs
 
 from swarmtui.commands.docker_swarm.reader import SwarmReader
 from swarmtui.commands.docker_swarm.refusals import describe_refusal
-from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Risk
+from swarmtui.commands.framework.command import Arguments, Command, Needs, Risk
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, Reworded
 from swarmtui.commands.framework.output import Failure, Item, Note, Output
 from swarmtui.docker_swarm.client import DockerSwarm, connect

@@ -9,7 +9,8 @@ import trio
 from swarmtui.commands.cluster.query.event_lines import EVENT_FILTER, event_filter, event_line
 from swarmtui.commands.cluster.query.filters import has_filter
 from swarmtui.commands.cluster.query.time_span import requested_span
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.docker_swarm.fields import JsonFields

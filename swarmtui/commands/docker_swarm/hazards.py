@@ -7,7 +7,8 @@ no command line to repeat, so its question lists them instead.
 from collections.abc import Sequence
 
 from swarmtui.commands.docker_swarm.confirmation import needs_confirmation
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.risk import ACCEPT_RISK, Hazard
 

@@ -9,7 +9,8 @@ from swarmtui.commands.cluster.query.listings import manager_status
 from swarmtui.commands.cluster.query.pretty import pretty_node, pretty_service
 from swarmtui.commands.cluster.query.targets import find_node, find_service, resolve_node
 from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Inspection
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.specs import read_service_spec
@@ -26,7 +27,7 @@ async def inspect_services(context: Context, arguments: Arguments) -> None:
         for service, raw in zip(services, objects, strict=True)
     )
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.get_flag("pretty") else ""))
-    report_missing(context, missing)
+    report_missing(context.out, missing)
 
 
 def _pretty_spec(raw: dict[str, Any], record: Service) -> ServiceSpec:
@@ -52,4 +53,4 @@ async def inspect_nodes(context: Context, arguments: Arguments) -> None:
     objects = [await context.swarm.get(f"/nodes/{node.id}") for node in nodes]
     pretty = (pretty_node(node, manager_status(node, view.status)) for node in nodes)
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.get_flag("pretty") else ""))
-    report_missing(context, missing)
+    report_missing(context.out, missing)

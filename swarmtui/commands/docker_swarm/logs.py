@@ -15,7 +15,8 @@ from swarmtui.commands.cluster.logs.task_output import UNTIL_GRACE_S
 from swarmtui.commands.cluster.query.targets import EVERY_KIND, TargetKind, TaskTarget, node_names, resolve
 from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import SomeFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
@@ -105,7 +106,7 @@ class _LogReader:
     async def read(self, services: Sequence[Service]) -> None:
         by_id = {service.id: service for service in services}
         try:
-            await for_each(self._context, list(by_id), lambda id: self._read_service(by_id[id]))
+            await for_each(self._context.out, list(by_id), lambda id: self._read_service(by_id[id]))
         finally:
             self._print_buffered()
         if self._is_incomplete:

@@ -8,7 +8,7 @@ from swarmtui.commands.docker_swarm.volumes.node_moves import judge_moves, predi
 from swarmtui.commands.docker_swarm.volumes.pins import Findings, PinPlan, plan_pins
 from swarmtui.commands.docker_swarm.volumes.survey import review_losses, survey_volumes
 from swarmtui.commands.docker_swarm.volumes.writing import describe_pins, find_unpinnable, write_labels, write_pins
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.docker_swarm.client import DockerSwarm

@@ -25,7 +25,8 @@ from swarmtui.commands.docker_swarm.node_pins import NodePins, pin_before_node_c
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import retry_through_outages, wait_until
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
 from swarmtui.commands.framework.effects import (
     TargetView,
@@ -66,12 +67,12 @@ async def drain(context: Context, arguments: Arguments) -> None:
     values: Values = {AVAILABILITY: Availability.DRAIN}
     if not empty_nodes.asks_to_wait(arguments):
         await _change_nodes(context, arguments, "drain", values)
-        empty_nodes.warn_of_unused_timeout(context, arguments)
+        empty_nodes.warn_of_unused_timeout(context.out, arguments)
         return
     before = await fetch(context, "node", "service", "task")
     node_ids = await _change_nodes(context, arguments, "drain", values)
     nodes = empty_nodes.EmptyingNodes(node_ids, before, stops_jobs=False)
-    empty_nodes.warn_of_down_nodes(context, nodes)
+    empty_nodes.warn_of_down_nodes(context.out, nodes)
     read = partial(_read_with_leftover_tasks, context, node_ids)
     timeout_s = empty_nodes.drain_timeout_s(arguments)
     await retry_through_outages(context, partial(empty_nodes.wait_until_empty, context, nodes, read, timeout_s))
@@ -174,7 +175,7 @@ async def _change_nodes(
             await _wait_for_role(context, change, timeout_s)
         context.out.show(Line(format_result(name, change.is_needed)))
 
-    await for_each(context, list(changes), change_node)
+    await for_each(context.out, list(changes), change_node)
     for loss in losses:
         context.out.show(Note(str(loss)))
     return [node.id for node in nodes]

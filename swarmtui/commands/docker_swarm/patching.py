@@ -1,6 +1,7 @@
 """Adds label options to a change of a service or node, and writes the change to a Docker swarm."""
 
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.docker_swarm.changes import SwarmChange, apply_change

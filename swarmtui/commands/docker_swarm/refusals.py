@@ -1,7 +1,8 @@
 """Refuses the commands that are not available with `--docker`, each with a way to do the job."""
 
 from swarmtui.commands.docker_swarm.docker_advice import advised_command, find_answering_context
-from swarmtui.commands.framework.command import Arguments, Command, Context
+from swarmtui.commands.framework.command import Arguments, Command
+from swarmtui.commands.framework.context import Context
 from swarmtui.objects.secret_references import KINDS
 
 DOCKER_CLI_COMMANDS = {

@@ -16,7 +16,8 @@ from swarmtui.commands.docker_swarm.volumes.pins import PinPlan, plan_pins
 from swarmtui.commands.docker_swarm.volumes.survey import survey_volumes
 from swarmtui.commands.docker_swarm.volumes.writing import write_labels
 from swarmtui.commands.docker_swarm.waiting import wait_until
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
@@ -27,6 +28,7 @@ from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.one_off import ONE_OFF_STACK_LABEL
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import STACK_LABEL
+lazy from swarmtui.docker_swarm.client import DockerSwarm
 
 KINDS = ("service", "secret", "config", "network")  # in removal order; services go first, as they use the rest
 STOP_TIMEOUT_S = 120.0
@@ -39,7 +41,7 @@ async def remove_services(context: Context, arguments: Arguments) -> None:
     services = (await fetch(context, "service")).services
     targets = {word: find_service(word, services) for word in arguments.get_texts("services")}
     names = ", ".join(service.name for service in targets.values())
-    pins = await _plan_labels(context, targets.values())
+    pins = await _plan_labels(context.swarm, targets.values())
     await confirm(context, arguments, f"remove {names}", warnings=[_removal_warning(names), *_describe_labels(pins)])
     await write_labels(context, pins)
 
@@ -47,18 +49,20 @@ async def remove_services(context: Context, arguments: Arguments) -> None:
         await context.swarm.delete(f"/services/{targets[word].id}")
         context.out.show(Line(word))
 
-    await for_each(context, list(targets), remove)
+    await for_each(context.out, list(targets), remove)
 
 
 async def remove_stacks(context: Context, arguments: Arguments) -> None:
     """Remove exactly the objects that the confirmation prompt listed."""
-    stacks = {stack: await _fetch_stack_contents(context, stack) for stack in arguments.get_texts("stacks")}
+    stacks = {stack: await _fetch_stack_contents(context.swarm, stack) for stack in arguments.get_texts("stacks")}
     details = []
     for contents in stacks.values():
         details += [f"{kind}s: {', '.join(ids)}" for kind, ids in contents.items() if ids]
     names = f"stack {', '.join(stacks)}"
     ids = {*contents["service"].values() for contents in stacks.values()}
-    pins = await _plan_labels(context, (service for service in await context.swarm.services() if service.id in ids))
+    pins = await _plan_labels(
+        context.swarm, (service for service in await context.swarm.services() if service.id in ids)
+    )
     warnings = [_removal_warning(names), *_describe_labels(pins)]
     await confirm(context, arguments, f"remove {names}", details, warnings=warnings)
     await write_labels(context, pins)
@@ -66,13 +70,13 @@ async def remove_stacks(context: Context, arguments: Arguments) -> None:
     async def remove(stack: str) -> None:
         await _remove_stack(context, stack, stacks[stack], detach=arguments.get_flag("detach"))
 
-    await for_each(context, list(stacks), remove)
+    await for_each(context.out, list(stacks), remove)
 
 
-async def _plan_labels(context: Context, services: Iterable[Service]) -> PinPlan:
+async def _plan_labels(swarm: DockerSwarm, services: Iterable[Service]) -> PinPlan:
     """Find the nodes of the services' volumes, which stay. Afterwards, no task shows them."""
     specs = [service.spec for service in services if volumes_to_pin(service.spec)]
-    return plan_pins([], await survey_volumes(context.swarm, specs), former=specs) if specs else PinPlan()
+    return plan_pins([], await survey_volumes(swarm, specs), former=specs) if specs else PinPlan()
 
 
 def _describe_labels(pins: PinPlan) -> list[str]:
@@ -84,19 +88,19 @@ def _removal_warning(names: str) -> str:
     return f"this stops the tasks of {names}, and cannot be undone"
 
 
-async def _list_stack_objects(context: Context, kind: str, stack: str) -> Any:
+async def _list_stack_objects(swarm: DockerSwarm, kind: str, stack: str) -> Any:
     """List the stack's objects with its one-off commands, which would keep its networks and secrets in use."""
     labels = (STACK_LABEL, ONE_OFF_STACK_LABEL) if kind in ("service", "task") else (STACK_LABEL,)
     objects: list[Any] = []
     for label in labels:
-        objects += await context.swarm.get(f"/{kind}s", filters(label=[f"{label}={stack}"])) or []
+        objects += await swarm.get(f"/{kind}s", filters(label=[f"{label}={stack}"])) or []
     return objects
 
 
-async def _fetch_stack_contents(context: Context, stack: str) -> Contents:
+async def _fetch_stack_contents(swarm: DockerSwarm, stack: str) -> Contents:
     contents = {}
     for kind in KINDS:
-        objects = await _list_stack_objects(context, kind, stack)
+        objects = await _list_stack_objects(swarm, kind, stack)
         contents[kind] = dict(sorted(map(_name_and_id, objects)))
     if not any(contents.values()):
         raise empty_stack_error(stack)
@@ -125,7 +129,7 @@ async def _remove_stack(context: Context, stack: str, contents: Contents, *, det
         raise CommandFailed("; ".join(errors))
 
     async def networks_are_gone() -> bool:
-        return not await _list_stack_objects(context, "network", stack)
+        return not await _list_stack_objects(context.swarm, "network", stack)
 
     if not detach:  # wait, or the next deploy could reuse a network that is being removed
         await _wait_with_timeout(context, stack, networks_are_gone)
@@ -133,7 +137,7 @@ async def _remove_stack(context: Context, stack: str, contents: Contents, *, det
 
 async def _tasks_have_stopped(context: Context, stack: str) -> bool:
     down = down_nodes((await fetch(context, "node")).nodes)
-    tasks = await _list_stack_objects(context, "task", stack)
+    tasks = await _list_stack_objects(context.swarm, "task", stack)
     return not any(delays_removal(task, down) for task in tasks)
 
 
@@ -154,7 +158,7 @@ async def _wait_with_timeout(context: Context, stack: str, condition: Callable[[
         is_met = await condition()
         if not is_met and trio.current_time() > deadline:
             advice = "only its tasks are left, and Docker keeps stopping them"
-            if await _list_stack_objects(context, "network", stack):
+            if await _list_stack_objects(context.swarm, "network", stack):
                 advice = f"try again with: swarmtui stack rm {stack}"
             raise CommandFailed(f"timed out waiting for {stack} to stop; {advice}")
         return is_met

@@ -16,7 +16,7 @@ from swarmtui.commands.docker_swarm.volumes.writing import (
     write_labels,
     write_pins,
 )
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.changes import SwarmChange
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.objects.specs import ServiceSpec, replicas_of

@@ -27,7 +27,8 @@ from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.service_pins import PinnedChanges, pin_changes
 from swarmtui.commands.docker_swarm.volumes.writing import CONSTRAINTS
 from swarmtui.commands.docker_swarm.waiting import wait_until_converged
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
@@ -43,6 +44,7 @@ from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.objects.migrations import is_migration, may_be_migration
 from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Service
+lazy from swarmtui.docker_swarm.client import DockerSwarm
 
 FORCE_UPDATE = ("TaskTemplate", "ForceUpdate")
 REPLICA_FIELDS = (("Mode", "Replicated", "Replicas"), ("Mode", "ReplicatedJob", "TotalCompletions"))
@@ -57,7 +59,7 @@ async def scale(context: Context, arguments: Arguments) -> None:
     counts = dict(arguments.repeated(SCALES))
     changes = {}
     for word, count in counts.items():
-        change = await _begin_change(context, find_service(word, services))
+        change = await _begin_change(context.swarm, find_service(word, services))
         changes[word] = _with_replicas(change, count)
     if needed_changes := [change for change in changes.values() if change.is_needed]:
         steps = []
@@ -82,7 +84,7 @@ async def scale(context: Context, arguments: Arguments) -> None:
         scaled.append(changes[word].seen["ID"])
 
     await for_each(
-        context, list(changes), scale_service, afterwards=lambda: wait_until_converged(context, arguments, scaled)
+        context.out, list(changes), scale_service, afterwards=lambda: wait_until_converged(context, arguments, scaled)
     )
 
 
@@ -95,7 +97,7 @@ async def restart(context: Context, arguments: Arguments) -> None:
         target = resolve(word, view)
         if not isinstance(target, ServiceTarget):
             raise CommandFailed(f"only services can be restarted on a Docker swarm; {target.name} is a {target.kind}")
-        changes[target.name] = _with_forced_update(await _begin_change(context, target.service))
+        changes[target.name] = _with_forced_update(await _begin_change(context.swarm, target.service))
     details = ["every task is replaced in a rolling update"]
     pinned = await pin_changes(context.swarm, list(changes.values()))
     warnings = await _review_changes(context, arguments, pinned)
@@ -111,12 +113,12 @@ async def restart(context: Context, arguments: Arguments) -> None:
         restarted.append(changes[name].seen["ID"])
 
     wait = partial(wait_until_converged, context, arguments, restarted, until_updated=True)
-    await for_each(context, list(changes), restart_service, afterwards=wait)
+    await for_each(context.out, list(changes), restart_service, afterwards=wait)
 
 
 async def rollback(context: Context, arguments: Arguments) -> None:
     service = await _find_named_service(context, arguments)
-    change = attrs.evolve(await _begin_change(context, service), is_rollback=True)
+    change = attrs.evolve(await _begin_change(context.swarm, service), is_rollback=True)
     if not change.seen.get("PreviousSpec"):
         raise CommandFailed(f"service {service.name} has no previous spec to roll back to")
     if refusal := rollback_refusal(service):  # before the hazards, because no option overrules it
@@ -176,7 +178,7 @@ async def update(context: Context, arguments: Arguments) -> None:
         alternative = advised_command(context.swarm.context, ("service", "update", *arguments.words))
         raise CommandFailed(f"service update {flag} is not available with --docker; use: {alternative}")
     service = await _find_named_service(context, arguments)
-    change = with_labels(await _begin_change(context, service), arguments)
+    change = with_labels(await _begin_change(context.swarm, service), arguments)
     if (replicas := arguments.get(REPLICAS)) is not None:
         change = _with_replicas(change, replicas)
     if arguments.get_flag("force"):
@@ -259,13 +261,13 @@ async def _find_named_service(context: Context, arguments: Arguments) -> Service
     return find_service(arguments.get_text("service"), (await fetch(context, "service")).services)
 
 
-async def _begin_change(context: Context, service: Service) -> SwarmChange:
+async def _begin_change(swarm: DockerSwarm, service: Service) -> SwarmChange:
     if is_one_off(service):
         raise CommandFailed(
             f"{service.name} is a one-off command, which a change could run again; "
             f"remove it with: swarmtui service rm {service.name}"
         )
-    return await begin_change(context.swarm, Service.TABLE, service.id, service.name)
+    return await begin_change(swarm, Service.TABLE, service.id, service.name)
 
 
 def _with_replicas(change: SwarmChange, replicas: int) -> SwarmChange:

@@ -17,7 +17,8 @@ from swarmtui.commands.cluster.query.stats_rows import (
 )
 from swarmtui.commands.cluster.query.targets import node_names
 from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.output import Listing, Note, Row
 from swarmtui.docker_swarm.poller import PollResult, PollState, SwarmPoller

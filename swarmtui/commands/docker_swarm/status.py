@@ -7,7 +7,8 @@ from msgspec.structs import replace
 from swarmtui.commands.cluster.query.status_text import format_status, status_json
 from swarmtui.commands.docker_swarm.dispatch import add_docker_flags
 from swarmtui.commands.docker_swarm.reader import status_of_nodes, swarm_status
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.end_causes import with_end_causes

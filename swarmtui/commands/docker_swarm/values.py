@@ -3,7 +3,8 @@
 from swarmtui.commands.cluster.query.listing_options import FILTER
 from swarmtui.commands.cluster.query.value_listing import select_values, value_listing
 from swarmtui.commands.cluster.query.views import fetch
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.records import read_value
 

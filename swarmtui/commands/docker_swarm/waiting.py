@@ -7,7 +7,8 @@ from http import HTTPStatus
 import trio
 
 from swarmtui.commands.cluster.waiting.services import UpdateOutcome, wait_for_service
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, Output
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSwarmLeader, SwarmError, SwarmRefused, SwarmUnreachable
@@ -19,6 +20,7 @@ from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.migrations import is_migration
 from swarmtui.placement.node_usage import has_failed
+lazy from swarmtui.docker_swarm.client import DockerSwarm
 
 POLL_S = 0.5
 OUTAGE_MAX_S = 120.0  # an election usually takes Docker 10 to 30 s, and sometimes a minute
@@ -33,7 +35,7 @@ async def retry_through_outages(context: Context, wait: Callable[[], Awaitable[o
             return
         except (NoSwarmLeader, SwarmUnreachable) as error:
             context.out.show(Note(f"{error}; still waiting"))
-            if not await _wait_for_recovery(context):
+            if not await _wait_for_recovery(context.swarm):
                 raise _unknown_outcome(error) from None
         except SwarmRefused as error:
             if error.status == HTTPStatus.SERVICE_UNAVAILABLE:  # the engine is no longer a manager
@@ -53,13 +55,13 @@ async def wait_until(context: Context, condition: Callable[[], Awaitable[bool]])
     await retry_through_outages(context, poll)
 
 
-async def _wait_for_recovery(context: Context) -> bool:
+async def _wait_for_recovery(swarm: DockerSwarm) -> bool:
     """Wait until the swarm responds again, and return whether it did so in time."""
     with trio.move_on_after(OUTAGE_MAX_S):
         while True:
             await trio.sleep(POLL_S)
             try:
-                await context.swarm.snapshot(tasks=False)
+                await swarm.snapshot(tasks=False)
             except NoSwarmLeader, SwarmUnreachable:
                 continue
             except SwarmRefused:

@@ -1,6 +1,7 @@
 """The types and helpers that all commands are built from.
 
-command            `Command`, `Parameter`, `Arguments` and `Context`: start here
+command            `Command`, `Parameter` and `Arguments`: start here
+context, place     what a running command uses besides its arguments, and where it was invoked
 errors             the errors that commands raise
 signals            receives the signals that are not ignored
 advice             makes an advised command select the same cluster

@@ -1,26 +1,15 @@
-"""Defines a command, its parameters and the context it runs in."""
+"""Defines a command and its parameters."""
 
 import enum
-import os
-import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
-from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any
 
-import attrs
 from msgspec import Struct
 
-from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Output
-from swarmtui.commands.framework.request_log import RequestLog
+from swarmtui.commands.framework.context import Context
 
 if TYPE_CHECKING:
-    from swarmtui.client.cluster import Cluster
-    from swarmtui.client.status import ClusterStatus
     from swarmtui.commands.framework.effects import PredictedEffect, TargetView
-    from swarmtui.commands.framework.machine_api import Machine
-    from swarmtui.docker_swarm.client import DockerSwarm
-    from swarmtui.wire.node_calls import Consistency, Records
 
 
 class Risk(enum.StrEnum):
@@ -204,101 +193,6 @@ class Arguments(Struct, frozen=True):
         if name not in self.values:
             raise UndeclaredArgument(f"the command declares no parameter {name!r}")
         return self.values[name]
-
-
-DUMB_TERMINALS = ("dumb", "unknown")  # values of TERM for terminals without cursor movement
-
-
-class DockerTarget(Struct, frozen=True):
-    """The options `--docker CONTEXT` and `--write`. `context` may have several names, separated by commas."""
-
-    context: str
-    may_write: bool = False
-
-
-class ProjectOptions(Struct, frozen=True):
-    """The options that select a project: -f, -p, --project-directory, --env-file and --profile."""
-
-    files: tuple[str, ...] = ()
-    name: str = ""
-    directory: str = ""
-    env_files: tuple[str, ...] = ()
-    profiles: tuple[str, ...] = ()
-
-    @property
-    def paths(self) -> tuple[str, ...]:
-        """The files given with -f, or else the project directory to search for default files."""
-        if self.files:
-            return self.files
-        return (self.directory,) if self.directory else ()
-
-
-DELETED_DIRECTORY = Path(os.devnull) / "deleted-directory"  # stands in for a working directory that no longer exists
-
-
-@attrs.frozen
-class Place:
-    """Where and how a command was invoked: its working directory, environment, terminal and global options."""
-
-    selector: str | None  # the value of --cluster
-    working_directory: Path
-    environment: Mapping[str, str]
-    is_terminal: bool = False
-    docker: DockerTarget | None = None  # set if --docker is given
-    project: ProjectOptions = ProjectOptions()
-
-    @property
-    def can_show_console(self) -> bool:
-        """Whether this is a terminal with cursor movement, unlike, for example, an editor's shell window."""
-        return self.is_terminal and self.environment.get("TERM", "").lower() not in DUMB_TERMINALS
-
-
-class StateReader(Protocol):
-    """The reads that work on both a local cluster and a Docker swarm."""
-
-    async def records(self, *tables: str, consistency: Consistency, service_id: str, node_id: str) -> Records: ...
-    async def status(self) -> ClusterStatus: ...
-
-
-class FollowUp:
-    """An action that the CLI runs after the command returns. The subclasses are in `follow_ups`."""
-
-
-@attrs.define(kw_only=True)
-class Context:
-    """Everything that a running command uses besides its arguments."""
-
-    out: Output
-    place: Place
-    machine: Machine
-    connected_cluster: Cluster | None = None  # set if the command needs a cluster
-    connected_swarm: DockerSwarm | None = None  # set instead when --docker is given
-    swarm_reader: StateReader | None = None  # reads `connected_swarm` as if it were a local cluster
-    follow_up: FollowUp | None = None  # a command sets this, for example to open the console afterwards
-    interrupted: str = ""  # the message to print if the user presses Ctrl-C now; a command updates it as it goes
-    read_input: Callable[[int], bytes] = lambda limit: b""  # reads at most `limit` bytes of standard input
-    confirm: Callable[[str], bool] | None = None  # prompts the user; None when not interactive
-    prints_cells: bool = False  # a listing is printed as a table, so its rows need no more than their cells
-    stays_connected: bool = False  # the caller stays connected after the command, as the console does
-    is_behind_console: bool = False  # the console has the terminal, so no program may write to it
-    wall: Callable[[], float] = time.time  # the wall clock, in seconds since the epoch
-    request_log: RequestLog = attrs.field(factory=RequestLog)
-
-    @property
-    def cluster(self) -> Cluster:
-        if self.connected_cluster is None:
-            raise CommandFailed("this command needs a running cluster; start one with: swarmtui up")
-        return self.connected_cluster
-
-    @property
-    def state(self) -> StateReader:
-        """The reader for code that works on both a local cluster and a Docker swarm."""
-        return self.swarm_reader or self.cluster
-
-    @property
-    def swarm(self) -> DockerSwarm:
-        assert self.connected_swarm is not None
-        return self.connected_swarm
 
 
 Run = Callable[[Context, Arguments], Awaitable[None]]

@@ -2,14 +2,13 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import Reworded, SomeFailed
-from swarmtui.commands.framework.output import Failure
+from swarmtui.commands.framework.output import Failure, Output
 from swarmtui.util.errors import ExpectedError
 
 
 async def for_each(
-    context: Context,
+    out: Output,
     targets: Sequence[str],
     act: Callable[[str], Awaitable[None]],
     *,
@@ -31,6 +30,6 @@ async def for_each(
     if failures and len(targets) == 1:
         raise Reworded(failures[0], str(failures[0]))
     for failure in failures:
-        context.out.show(Failure.of(failure))
+        out.show(Failure.of(failure))
     if failures:
         raise SomeFailed.of(failures)

@@ -4,7 +4,8 @@ from collections.abc import Awaitable, Callable
 
 import attrs
 
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import CollectedOutput, Failure, Note, Output, ProjectProgress
 from swarmtui.objects.edits import EditStep
 

@@ -4,6 +4,7 @@ up/, run/, down/  the plans of these commands, their facts and their steps: star
 apply/            the one plan by which `up`, `run` and `stack deploy` apply a project's files to the cluster
 stack/            `stack deploy` and `stack rm`
 restart           replaces a service's tasks, once its ports are free
+project_config    `config`, which prints the project as `up` would read it
 ports/            chooses the numbers of ports, and reports those that are taken
 images/           builds container images
 watch/            reacts to changes in source files

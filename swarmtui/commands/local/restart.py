@@ -13,7 +13,7 @@ from swarmtui.commands.cluster.resources.piped_env import refresh_piped_env
 from swarmtui.commands.cluster.waiting.dependencies import wait_for_one_shots
 from swarmtui.commands.cluster.waiting.ending import AwaitedService
 from swarmtui.commands.cluster.waiting.services import wait_for_changed_services, wait_for_services
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line

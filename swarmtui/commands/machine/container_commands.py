@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 import trio
 
 from swarmtui.client.cluster import Cluster
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.interactive import containers

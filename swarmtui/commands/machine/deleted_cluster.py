@@ -7,8 +7,7 @@ from pathlib import Path
 import psutil
 import trio
 
-from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.output import Note, Output
 from swarmtui.datadir.cluster_records import ClusterRecord
 from swarmtui.datadir.host_info import parse_host_directory
 from swarmtui.datadir.manifest_file import has_manifest
@@ -22,11 +21,11 @@ END_TIMEOUT_S = 60.0  # longer than most tasks take to stop
 POLL_INTERVAL_S = 0.2
 
 
-async def wait_until_ended(context: Context, record: ClusterRecord, directory: Path) -> bool:
+async def wait_until_ended(out: Output, record: ClusterRecord, directory: Path) -> bool:
     """Wait for the host to exit. Return False if it, or a container of `run`, is still there."""
     directories = {directory, record.directory}
     if _has_host(directories) and not has_manifest(directory):
-        context.out.show(Note(f"waiting for the deleted cluster {record.manifest.name} to stop"))
+        out.show(Note(f"waiting for the deleted cluster {record.manifest.name} to stop"))
         with trio.move_on_after(END_TIMEOUT_S) as waiting:
             while _has_host(directories) and not has_manifest(directory):  # noqa: ASYNC110  (it is not our child)
                 await trio.sleep(POLL_INTERVAL_S)
@@ -60,7 +59,7 @@ async def _has_one_off_container(address: str, cluster_id: str) -> bool:
     return False
 
 
-async def remove_leftovers(context: Context, record: ClusterRecord, *, keeps_files: bool = False) -> None:
+async def remove_leftovers(out: Output, record: ClusterRecord, *, keeps_files: bool = False) -> None:
     """Remove the containers and networks of a cluster that has ended, because they would block Compose.
 
     With `keeps_files`, the containers that follow Compose's rules are set aside instead.
@@ -74,4 +73,4 @@ async def remove_leftovers(context: Context, record: ClusterRecord, *, keeps_fil
                     for container in await engine.list_containers(labels):
                         await set_aside(engine, container)
         except (EngineAway, EngineRefused) as error:
-            context.out.show(Note(f"containers of the deleted cluster may be left at {address}: {error}"))
+            out.show(Note(f"containers of the deleted cluster may be left at {address}: {error}"))

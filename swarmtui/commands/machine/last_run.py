@@ -15,9 +15,9 @@ import trio
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.output import read_output
 from swarmtui.client.status import ClusterStatus
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.output import Note, Output
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.exited import EXITED_NAME
 from swarmtui.datadir.markers.marker import Marker
@@ -57,13 +57,13 @@ async def read_run(context: Context, directory: Path) -> SavedRun | None:
     return None
 
 
-def save_run(context: Context, directory: Path, run: SavedRun | None, *, only_logs: bool = False) -> None:
+def save_run(out: Output, directory: Path, run: SavedRun | None, *, only_logs: bool = False) -> None:
     if run is None:
         return
     try:
         _write_saved_run(directory, attrs.evolve(run, only_logs=only_logs))
     except CommandFailed as error:
-        context.out.show(Note(f"{NOT_KEPT}: {error}"))
+        out.show(Note(f"{NOT_KEPT}: {error}"))
 
 
 def _marker(directory: Path) -> Marker[SavedRun]:

@@ -7,7 +7,7 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note, Output, cluster_line
 from swarmtui.commands.machine.down_progress import DownProgress
@@ -67,7 +67,7 @@ async def stop_cluster(
     with warning_of_kills(out, directory, timeout_s):
         try:
             if keep_run:
-                save_run(stopping, directory, await read_run(stopping, directory))
+                save_run(stopping.out, directory, await read_run(stopping, directory))
             else:
                 clear_exited_marker(directory)
             async with open_unwrapping_nursery() as nursery:

@@ -4,7 +4,8 @@ import contextlib
 
 from swarmtui.client.errors import ClientError
 from swarmtui.commands.cluster.query.running_task import TARGET, locate_task
-from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag, option
+from swarmtui.commands.framework.command import Arguments, Command, Risk, flag, option
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import FailedWith, OutputLost
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.framework.signals import raising_on_signal

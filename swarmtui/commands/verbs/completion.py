@@ -2,7 +2,8 @@
 
 from collections.abc import Mapping
 
-from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, positional
+from swarmtui.commands.framework.command import Arguments, Command, Needs, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Line
 
 BASH = r"""_swarmtui() {

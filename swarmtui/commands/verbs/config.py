@@ -1,8 +1,9 @@
 """`config`: validate the project and print it. `config create` and its siblings are in `secret`."""
 
-from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
+from swarmtui.commands.framework.command import Arguments, Command, Needs, flag
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.options.project import FILE_OPTIONS
-lazy from swarmtui.commands.workspace.loading.project_config import show_config
+lazy from swarmtui.commands.local.project_config import show_config
 
 
 async def run_config(context: Context, arguments: Arguments) -> None:

@@ -15,9 +15,11 @@ from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.commands.cluster.query.running_task import locate_task, replica_name, running_tasks
 from swarmtui.commands.cluster.query.targets import TargetKind, has_process, resolve, tasks_of
 from swarmtui.commands.cluster.query.views import fetch_view
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Risk, flag, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.options.compose import REPLICA
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
@@ -62,7 +64,7 @@ async def copy_files(context: Context, arguments: Arguments, directory: Path) ->
             path = os.path.join(os.fsdecode(surroundings.directory), destination_path)
             if not surroundings.container and await trio.Path(path).resolve() in written_paths:
                 continue
-            command = _copy_command(context, arguments, surroundings, operands)
+            command = _copy_command(context.place, arguments, surroundings, operands)
             exit_code = await context.machine.run_program(
                 command, context.place.environment, GRACE_S, fails_on_signal=True
             )
@@ -116,7 +118,7 @@ async def _task_surroundings(context: Context, directory: Path, task: Task) -> A
 
 
 def _copy_command(
-    context: Context, arguments: Arguments, surroundings: TaskSurroundings, operands: list[tuple[str, str]]
+    place: Place, arguments: Arguments, surroundings: TaskSurroundings, operands: list[tuple[str, str]]
 ) -> list[str]:
     """Return the command line that makes the copy. `operands` are the source and destination, from `split_path`."""
     archive = arguments.get_flag("archive")
@@ -128,7 +130,7 @@ def _copy_command(
         if follow:
             flags.append("--follow-link")
         paths = [f"{surroundings.container}:{path}" if service else path for service, path in operands]
-        return [*docker_argv_for_engine(surroundings.engine, context.place.environment), "cp", *flags, "--", *paths]
+        return [*docker_argv_for_engine(surroundings.engine, place.environment), "cp", *flags, "--", *paths]
     paths = [os.path.join(os.fsdecode(surroundings.directory), path) if service else path for service, path in operands]
     if STREAM in paths:
         raise WrongUsage("- applies only to containers; for a process, use: swarmtui exec SERVICE tar")

@@ -4,7 +4,8 @@ import signal
 
 import trio
 
-from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag
+from swarmtui.commands.framework.command import Arguments, Command, Parameter, Risk, flag
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.identifiers import new_id

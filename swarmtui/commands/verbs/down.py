@@ -2,7 +2,8 @@
 
 from msgspec.structs import replace
 
-from swarmtui.commands.framework.command import YES, Arguments, Command, Context, Needs, Risk, flag, option
+from swarmtui.commands.framework.command import YES, Arguments, Command, Needs, Risk, flag, option
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.options.compose import REMOVE_ORPHANS, SERVICES, TIMEOUT
 from swarmtui.commands.framework.typed_command import TypedCommand
 lazy from swarmtui.commands.local.down.bring_down import bring_down

@@ -4,7 +4,8 @@ import attrs
 
 from swarmtui.commands.cluster.query.event_lines import EVENT_FILTER, event_filter, event_line
 from swarmtui.commands.cluster.query.time_span import SINCE, UNTIL, requested_span
-from swarmtui.commands.framework.command import Arguments, Command, Context, flag
+from swarmtui.commands.framework.command import Arguments, Command, flag
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.objects.events import EVENT_KINDS
 lazy from swarmtui.commands.docker_swarm import events

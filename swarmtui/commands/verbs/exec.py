@@ -5,7 +5,8 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from swarmtui.commands.cluster.query.running_task import TARGET, locate_task, replica_name
-from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag
+from swarmtui.commands.framework.command import Arguments, Command, Parameter, Risk, flag
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.options.compose import REPLICA
 from swarmtui.commands.framework.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal
@@ -46,7 +47,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     )
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     table = read_port_table(context.cluster.directory, context.cluster.manifest.id)
-    overrides = table.with_new_variables(task.spec, env_overrides(arguments, context))
+    overrides = table.with_new_variables(task.spec, env_overrides(arguments, context.place))
     for text in describe_typed_ports(table, task.spec, command):
         context.out.show(Note(text))
     if surroundings.container:
@@ -110,10 +111,10 @@ async def _exec_in_container(
 
 async def run_docker_exec(context: Context, arguments: Arguments) -> None:
     _required_command(arguments)
-    context_name, container = await locate_container(context, replica_name(arguments.value(TARGET), arguments))
+    context_name, container = await locate_container(context.swarm, replica_name(arguments.value(TARGET), arguments))
 
     async def run(docker: Sequence[str], shell: Mapping[str, str]) -> int:
-        options, environment = exec_variables(env_overrides(arguments, context), shell)
+        options, environment = exec_variables(env_overrides(arguments, context.place), shell)
         argv = _docker_exec_command(docker, container, arguments, options)
         return await context.machine.run_program(argv, environment, GRACE_MAX_S, fails_on_signal=True)
 

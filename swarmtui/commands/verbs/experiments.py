@@ -6,7 +6,8 @@ from collections.abc import Awaitable, Callable
 import trio
 
 from swarmtui.client.errors import ClientError, Refused, Unknown
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Risk, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line

@@ -11,8 +11,9 @@ from swarmtui.client.errors import ClientError
 from swarmtui.commands.cluster.query.event_lines import event_line
 from swarmtui.commands.cluster.query.targets import NodeTarget, ServiceTarget, TaskTarget, node_names, resolve
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, positional
 from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Document
@@ -29,6 +30,7 @@ from swarmtui.explain.tasks import explain_task
 from swarmtui.health.status import ClusterStatus
 from swarmtui.objects.events import Event
 from swarmtui.wire.node_calls import LogRange, NodeReport
+lazy from swarmtui.client.cluster import Cluster
 
 WIDTH = 74  # characters; fits the console's output page at 80 columns
 RESPONSE_TIMEOUT_S = 2.0
@@ -40,7 +42,7 @@ Explainer = Callable[[Facts], Explanation]
 
 async def run_explain(context: Context, arguments: Arguments) -> None:
     facts, view = await _gather_facts(context)
-    explain = await _choose_explainer(context, arguments.get_texts("what"), facts, view)
+    explain = await _choose_explainer(context.cluster, arguments.get_texts("what"), facts, view)
     facts = attrs.evolve(facts, events=in_causal_order(facts.events))  # not before, as an event is chosen by its stamp
     # The text shows the day of an older time. The JSON does not, because scripts rely on the format that it has had.
     value = _as_json(explain(attrs.evolve(facts, shows_days=False)))
@@ -57,18 +59,18 @@ def _as_json(explanation: Explanation) -> dict[str, object]:
     }
 
 
-async def _choose_explainer(context: Context, words: Sequence[str], facts: Facts, view: TargetView) -> Explainer:
+async def _choose_explainer(cluster: Cluster, words: Sequence[str], facts: Facts, view: TargetView) -> Explainer:
     match words:
         case ():
             return explain_cluster
         case ("term", number):
             return partial(explain_term, _parse_number(number, "term"))
         case ("entry", number):
-            return await _entry_explainer(context, _parse_number(number, "entry"), facts)
+            return await _entry_explainer(cluster, _parse_number(number, "entry"), facts)
         case ("event", _, *_):
             return partial(explain_event, _find_event(words[1:], facts))
         case (word,) if word.isdecimal():
-            return await _entry_explainer(context, _parse_number(word, "entry"), facts)
+            return await _entry_explainer(cluster, _parse_number(word, "entry"), facts)
         case (word,) if word not in ("term", "entry", "event") or _is_service_name(word, view):
             match resolve(word, view):
                 case NodeTarget(name=name):
@@ -156,13 +158,13 @@ async def _gather_facts(context: Context) -> tuple[Facts, TargetView]:
     return facts, view
 
 
-async def _entry_explainer(context: Context, index: int, facts: Facts) -> Explainer:
+async def _entry_explainer(cluster: Cluster, index: int, facts: Facts) -> Explainer:
     """Fetch each manager's copy of the log entry at `index`, and return the function that explains them."""
     copies: dict[str, Copy] = {}
 
     async def fetch_entry(name: str) -> None:
         with trio.move_on_after(RESPONSE_TIMEOUT_S), suppress(ClientError):
-            for line in (await context.cluster.ask(name, LogRange(index, index))).lines:
+            for line in (await cluster.ask(name, LogRange(index, index))).lines:
                 copies[name] = Copy(
                     line.term,
                     line.kind,

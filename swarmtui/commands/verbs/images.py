@@ -5,7 +5,8 @@ from contextlib import ExitStack
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Parameter, Risk, Run, flag, option
+from swarmtui.commands.framework.command import Arguments, Command, Needs, Parameter, Risk, Run, flag, option
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import human_bytes
 from swarmtui.commands.framework.options.compose import SERVICES, parse_pull_policy
 from swarmtui.commands.framework.options.project import FILE_OPTIONS
@@ -51,8 +52,8 @@ def _service_selection(arguments: Arguments) -> UpOptions:
 
 async def run_build(context: Context, arguments: Arguments) -> None:
     options = _service_selection(arguments)
-    file, directory = read_project(context, options)
-    project = load_project(context, attrs.evolve(options, takes_new_name=False))
+    file, directory = read_project(context.place, context.machine, options)
+    project = load_project(context.place, context.machine, attrs.evolve(options, takes_new_name=False))
     assert project.file is not None
     if not built_images(file):
         context.out.show(Note("no services to build"))
@@ -80,7 +81,7 @@ async def run_build(context: Context, arguments: Arguments) -> None:
 
 
 async def run_pull(context: Context, arguments: Arguments) -> None:
-    file, _ = read_project(context, _service_selection(arguments))
+    file, _ = read_project(context.place, context.machine, _service_selection(arguments))
     policy = arguments.get_text("policy")
     quiet = arguments.value(QUIET)
     built = built_images(file)
@@ -95,7 +96,7 @@ async def run_pull(context: Context, arguments: Arguments) -> None:
 
 
 async def run_push(context: Context, arguments: Arguments) -> None:
-    file, _ = read_project(context, _service_selection(arguments))
+    file, _ = read_project(context.place, context.machine, _service_selection(arguments))
     images = built_images(file) - local_images(file)
     if not images:
         context.out.show(Note("nothing to push: no service has both build and image"))
@@ -104,7 +105,7 @@ async def run_push(context: Context, arguments: Arguments) -> None:
 
 
 async def run_images(context: Context, arguments: Arguments) -> None:
-    file, _ = read_project(context, _service_selection(arguments))
+    file, _ = read_project(context.place, context.machine, _service_selection(arguments))
     rows = []
     for name, spec in file.services.items():
         image = tagged_image(spec)

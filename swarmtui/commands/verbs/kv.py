@@ -8,11 +8,13 @@ from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from typing import Any
 
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Risk, flag, option, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import time_ago
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
-from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row
+from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Output, Row
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.framework.request_log import value_text
 from swarmtui.objects.operations import KEY_BYTES_MAX, VALUE_BYTES_MAX
 from swarmtui.objects.records import KeyValue
@@ -108,8 +110,8 @@ def decode_or_none(value: bytes) -> str | None:
         return None
 
 
-def _read_value(context: Context, text: str) -> bytes:
-    value = context.read_input(VALUE_BYTES_MAX + 1) if text == "-" else text.encode(errors="surrogateescape")
+def _read_value(place: Place, text: str) -> bytes:
+    value = place.read_input(VALUE_BYTES_MAX + 1) if text == "-" else text.encode(errors="surrogateescape")
     if len(value) > VALUE_BYTES_MAX:
         raise WrongUsage(f"the value is too large: at most {VALUE_BYTES_MAX} bytes are allowed")
     return value
@@ -144,27 +146,27 @@ def _writing(context: Context, key: str) -> Iterator[None]:
 
 async def run_put(context: Context, arguments: Arguments) -> None:
     key = arguments.value(KEY)
-    value = _read_value(context, arguments.value(VALUE))
+    value = _read_value(context.place, arguments.value(VALUE))
     with context.request_log.track("put", key, value), _writing(context, key):
-        _show_version(context, key, await context.cluster.kv.put(key, value))
+        _show_version(context.out, key, await context.cluster.kv.put(key, value))
 
 
 async def run_cas(context: Context, arguments: Arguments) -> None:
     key = arguments.value(KEY)
-    value = _read_value(context, arguments.value(VALUE))
+    value = _read_value(context.place, arguments.value(VALUE))
     with context.request_log.track("cas", key, value) as request, _writing(context, key):
         request.version_expected = arguments.value(VERSION)
-        _show_version(context, key, await context.cluster.kv.cas(key, arguments.value(VERSION), value))
+        _show_version(context.out, key, await context.cluster.kv.cas(key, arguments.value(VERSION), value))
 
 
-def _show_version(context: Context, key: str, version: int) -> None:
-    context.out.show(Document({"key": key, "version": version}, str(version)))
+def _show_version(out: Output, key: str, version: int) -> None:
+    out.show(Document({"key": key, "version": version}, str(version)))
 
 
 async def run_write(context: Context, arguments: Arguments) -> None:
     expected = _expected_versions(arguments)
     texts = _requested_changes(arguments)
-    changes = {key: None if text is None else _read_value(context, text) for key, text in texts.items()}
+    changes = {key: None if text is None else _read_value(context.place, text) for key, text in texts.items()}
     with ExitStack() as requests, _writing(context, next(iter(changes))):
         for key, value in changes.items():
             requests.enter_context(context.request_log.track("delete" if value is None else "write", key, value))
@@ -211,7 +213,7 @@ async def run_delete(context: Context, arguments: Arguments) -> None:
             await context.cluster.kv.delete(key)
         context.out.show(Line(key, "key"))
 
-    await for_each(context, arguments.get_texts("keys"), delete)
+    await for_each(context.out, arguments.get_texts("keys"), delete)
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:

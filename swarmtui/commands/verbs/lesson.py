@@ -3,7 +3,8 @@
 import textwrap
 from typing import TYPE_CHECKING
 
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, flag, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Needs, flag, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenLesson
 from swarmtui.commands.framework.options.share import SHARE_OPTIONS

@@ -6,7 +6,8 @@ from contextlib import contextmanager
 
 from swarmtui.client.errors import PlainKeyWarning
 from swarmtui.client.locks.holding import LOCK_NAME
-from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag, option, positional
+from swarmtui.commands.framework.command import Arguments, Command, Parameter, Risk, flag, option, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import FailedWith, WrongUsage
 from swarmtui.commands.framework.output import Note, Output
 from swarmtui.commands.framework.signals import cleaning_up_on_signal

@@ -1,7 +1,8 @@
 """`logs`: shows the output of tasks."""
 
 from swarmtui.commands.cluster.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, flag, positional
+from swarmtui.commands.framework.context import Context
 lazy from swarmtui.commands.docker_swarm import logs
 
 

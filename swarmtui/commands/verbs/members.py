@@ -9,17 +9,8 @@ from collections.abc import Callable
 from swarmtui.commands.cluster.query.target_effects import demote_effect, node_removal_effect, promote_effect
 from swarmtui.commands.cluster.query.targets import UnknownTarget, resolve_node
 from swarmtui.commands.cluster.query.views import fetch_view
-from swarmtui.commands.framework.command import (
-    YES,
-    Arguments,
-    Command,
-    Completes,
-    Context,
-    Risk,
-    flag,
-    option,
-    positional,
-)
+from swarmtui.commands.framework.command import YES, Arguments, Command, Completes, Risk, flag, option, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed
@@ -27,11 +18,12 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.options.node import AVAILABILITY, ROLE_TIMEOUT, parse_address
 from swarmtui.commands.framework.options.risk import ACCEPT_RISK
 from swarmtui.commands.framework.options.service import enum_parser, parse_label
-from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.framework.output import Line, Note, Output
 from swarmtui.objects.notations import check_name
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.client.cluster import Cluster
 lazy from swarmtui.commands.docker_swarm import nodes
 
 NODES = positional("nodes", repeated=True, completes=Completes.NODE, metavar="NODE")
@@ -47,8 +39,8 @@ def _timeout_s(arguments: Arguments) -> float:
     return 0.0 if arguments.get(DETACH) else arguments.value(ROLE_TIMEOUT)
 
 
-def progress_printer(context: Context) -> Callable[[str], None]:
-    return lambda text: context.out.show(Note(text, is_progress=True))
+def progress_printer(out: Output) -> Callable[[str], None]:
+    return lambda text: out.show(Note(text, is_progress=True))
 
 
 async def run_promote(context: Context, arguments: Arguments) -> None:
@@ -57,11 +49,11 @@ async def run_promote(context: Context, arguments: Arguments) -> None:
     async def promote(word: str) -> None:
         target = resolve_node(word, view)
         changed = await context.cluster.nodes.promote(
-            target.id, timeout_s=_timeout_s(arguments), say=progress_printer(context)
+            target.id, timeout_s=_timeout_s(arguments), say=progress_printer(context.out)
         )
         context.out.show(Line(promoted_text(target.name, changed)))
 
-    await for_each(context, arguments.repeated(NODES), promote)
+    await for_each(context.out, arguments.repeated(NODES), promote)
 
 
 async def run_demote(context: Context, arguments: Arguments) -> None:
@@ -70,30 +62,30 @@ async def run_demote(context: Context, arguments: Arguments) -> None:
     async def demote(word: str) -> None:
         target = resolve_node(word, view)
         changed = await context.cluster.nodes.demote(
-            target.id, timeout_s=_timeout_s(arguments), say=progress_printer(context)
+            target.id, timeout_s=_timeout_s(arguments), say=progress_printer(context.out)
         )
         context.out.show(Line(demoted_text(target.name, changed)))
 
-    await for_each(context, arguments.repeated(NODES), demote)
+    await for_each(context.out, arguments.repeated(NODES), demote)
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:
     view = await fetch_view(context, "node")
 
     async def remove(word: str) -> None:
-        id, name = _resolve_for_removal(context, word, view)
-        await context.cluster.nodes.remove(id, force=arguments.get_flag("force"), say=progress_printer(context))
+        id, name = _resolve_for_removal(context.cluster, word, view)
+        await context.cluster.nodes.remove(id, force=arguments.get_flag("force"), say=progress_printer(context.out))
         context.out.show(Line(name))
 
-    await for_each(context, arguments.repeated(NODES), remove)
+    await for_each(context.out, arguments.repeated(NODES), remove)
 
 
-def _resolve_for_removal(context: Context, word: str, view: TargetView) -> tuple[str, str]:
+def _resolve_for_removal(cluster: Cluster, word: str, view: TargetView) -> tuple[str, str]:
     """Return a node's ID and name, even if an interrupted removal deleted its record but left its directory."""
     try:
         target = resolve_node(word, view)
     except UnknownTarget:
-        entry = context.cluster.manifest.node(word)
+        entry = cluster.manifest.node(word)
         if entry is None:
             raise
         return entry.id, entry.name
@@ -109,7 +101,7 @@ async def run_join(context: Context, arguments: Arguments) -> None:
         labels=dict(arguments.repeated(LABEL)),
         address=arguments.get_text("address"),
         timeout_s=_timeout_s(arguments),
-        say=progress_printer(context),
+        say=progress_printer(context.out),
     )
     context.out.show(Line(f"{node.name} joined the swarm as a {role}."))
 
@@ -127,12 +119,12 @@ async def run_leave(context: Context, arguments: Arguments) -> None:
                     f"{node.name} is a manager; demote it first with: swarmtui node demote {node.name}, or demote and "
                     f"remove it with: swarmtui swarm leave --force {node.name}"
                 )
-            await context.cluster.nodes.demote(node.id, say=progress_printer(context))
+            await context.cluster.nodes.demote(node.id, say=progress_printer(context.out))
         await _try_graceful_stop(context, node.name)
         await context.cluster.nodes.remove(node.id, force=True)
         context.out.show(Line(f"{node.name} left the swarm."))
 
-    await for_each(context, arguments.repeated(NODES), leave)
+    await for_each(context.out, arguments.repeated(NODES), leave)
 
 
 async def _try_graceful_stop(context: Context, name: str) -> None:

@@ -27,8 +27,9 @@ from swarmtui.commands.cluster.query.target_effects import drain_effect
 from swarmtui.commands.cluster.query.targets import find_node, resolve_node
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch, fetch_for_listing, fetch_view
 from swarmtui.commands.cluster.waiting import empty_nodes
-from swarmtui.commands.framework.command import YES, Arguments, Command, Completes, Context, Risk, flag, positional
+from swarmtui.commands.framework.command import YES, Arguments, Command, Completes, Risk, flag, positional
 from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import (
     PredictedEffect,
     TargetView,
@@ -87,7 +88,7 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
         objects.append({**to_api_json(node), **manager_fields(node, reachability), **(STALE if tables.stale else {})})
         pretty_texts.append(pretty_node(node, reachability))
     context.out.show(Inspection(objects, "\n\n".join(pretty_texts) if arguments.get_flag("pretty") else ""))
-    report_missing(context, missing)
+    report_missing(context.out, missing)
 
 
 def _resolve_node_id(word: str, tables: TableSnapshot, view: TargetView) -> str:
@@ -114,7 +115,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     node = find_node(word, tables.nodes)
     if (role := arguments.get(ROLE)) is not None:
         change = context.cluster.nodes.promote if role is NodeRole.MANAGER else context.cluster.nodes.demote
-        await change(node.id, say=progress_printer(context))
+        await change(node.id, say=progress_printer(context.out))
         node = await context.cluster.nodes.inspect(node.id)
     losses = []
     if arguments.get(AVAILABILITY) is Availability.DRAIN:
@@ -170,7 +171,7 @@ async def run_drain(context: Context, arguments: Arguments) -> None:
     starts_first = arguments.get(DRAIN_ORDER) is UpdateOrder.START_FIRST
     if not starts_first and not empty_nodes.asks_to_wait(arguments):
         await _set_availability(context, arguments, Availability.DRAIN)
-        empty_nodes.warn_of_unused_timeout(context, arguments)
+        empty_nodes.warn_of_unused_timeout(context.out, arguments)
         return
     read = partial(fetch, context, *TABLES)
     before = await read()
@@ -179,7 +180,7 @@ async def run_drain(context: Context, arguments: Arguments) -> None:
         await wait_for_drain(context, arguments, before, node_ids)
         return
     nodes = empty_nodes.EmptyingNodes(node_ids, before, stops_jobs=True)
-    empty_nodes.warn_of_down_nodes(context, nodes)
+    empty_nodes.warn_of_down_nodes(context.out, nodes)
     await empty_nodes.wait_until_empty(context, nodes, read, empty_nodes.drain_timeout_s(arguments))
 
 
@@ -205,7 +206,7 @@ async def _set_availability(context: Context, arguments: Arguments, availability
         for loss in losses:
             context.out.show(Note(str(loss)))
 
-    await for_each(context, arguments.repeated(NODES), change)
+    await for_each(context.out, arguments.repeated(NODES), change)
     return node_ids
 
 

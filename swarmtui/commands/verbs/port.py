@@ -3,7 +3,8 @@
 from swarmtui.commands.cluster.query.listings import format_local_ports
 from swarmtui.commands.cluster.query.targets import find_service
 from swarmtui.commands.cluster.query.views import fetch
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, option, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, option, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Line
 from swarmtui.datadir.markers.moved_ports import read_port_table

@@ -18,8 +18,9 @@ from swarmtui.commands.cluster.query.listing_options import (
 from swarmtui.commands.cluster.query.targets import resolve, tasks_of
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch_for_listing
 from swarmtui.commands.cluster.waiting.stop_start import report_stopped
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, flag, positional
 from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.health.verdict import ServiceVerdict, find_troubles, judge_services
@@ -59,7 +60,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     if not arguments.get(QUIET):
         _explain_hidden_tasks(context, tables, hidden_tasks, tasks)
         if not words:
-            report_stopped(context, tables.services)
+            report_stopped(context.out, tables.services)
 
 
 def _is_history(task: Task) -> bool:

@@ -9,7 +9,8 @@ import trio
 from swarmtui.commands.cluster.query.targets import resolve_node
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch, fetch_view
 from swarmtui.commands.cluster.waiting.transfer import wait_for_transfer
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Risk, flag, option, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row
 from swarmtui.health.managers.quorum import PRE_VOTE
@@ -172,7 +173,7 @@ async def run_transfer(context: Context, arguments: Arguments) -> None:
     if answer.refused:
         raise CommandFailed(answer.refused)
     wanted = target.name if target is not None else ""
-    new_leader = await wait_for_transfer(context, view.status.leader, wanted)
+    new_leader = await wait_for_transfer(context.cluster, view.status.leader, wanted)
     context.out.show(Line(answer.text or new_leader or wanted or "transferred", "Text"))
 
 

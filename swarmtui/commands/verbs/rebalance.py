@@ -9,7 +9,8 @@ from swarmtui.commands.cluster.query.targets import find_service
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.cluster.waiting.empty_nodes import EXIT_UNKNOWN, drain_timeout_s, warn_of_unused_timeout
 from swarmtui.commands.cluster.waiting.polling import Poller
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Risk, flag, option, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Column, Listing, Note, Row, WaitProgress
@@ -117,7 +118,7 @@ async def wait_for_drain(
             context.out.show(Note(f"{service.name} stops first: two of its tasks cannot {why}"))
         moving += service_tasks
     if arguments.get(DETACH):
-        warn_of_unused_timeout(context, arguments)
+        warn_of_unused_timeout(context.out, arguments)
         return
 
     def is_over(latest: TableSnapshot, slots: Sequence[SlotProgress]) -> bool:

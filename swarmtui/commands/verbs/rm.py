@@ -6,7 +6,8 @@ from pathlib import Path
 from swarmtui.commands.cluster.query.targets import find_service
 from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.cluster.services.removal import remove_in_order
-from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
+from swarmtui.commands.framework.command import Arguments, Command, Risk, flag
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.compose import SERVICES
 from swarmtui.commands.framework.output import Note
@@ -42,9 +43,11 @@ def choose_services(
         context.out.show(Note("no stopped services"))
     elif not arguments.repeated(SERVICES):
         services = _without_unused_services(context, directory, cluster, services)
-    elif read_identity(context, directory, cluster).names_second_file:
+    elif read_identity(context.place, context.machine, directory, cluster).names_second_file:
         names = [service.name for service in services]
-        refuse_services_of_other_files(context, select_files_of(context, directory), cluster, names)
+        refuse_services_of_other_files(
+            context, select_files_of(context.place, context.machine, directory), cluster, names
+        )
     if services:
         _confirm_removal(context, arguments, (service.name for service in services))
     return services
@@ -59,10 +62,10 @@ def _without_unused_services(
     """
     if not any(map(is_from_project, services)):
         return list(services)
-    selection = select_files_of(context, directory)
+    selection = select_files_of(context.place, context.machine, directory)
     rules, problem = read_rules(context, selection, cluster)
     reason = "which these files and profiles do not use"
-    if read_identity(context, directory, cluster, selection).names_second_file:
+    if read_identity(context.place, context.machine, directory, cluster, selection).names_second_file:
         reason = "which other files have"
         rules = without_other_files(context, selection, cluster, rules, ())
     if rules.protected is None:  # the project's files could not be read

@@ -18,7 +18,6 @@ from swarmtui.commands.framework.command import (
     Arguments,
     Command,
     Completes,
-    Context,
     Needs,
     Parameter,
     Risk,
@@ -26,6 +25,7 @@ from swarmtui.commands.framework.command import (
     option,
     positional,
 )
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.options.compose import IMAGE_OPTIONS
 from swarmtui.commands.framework.options.one_off import (
@@ -38,6 +38,7 @@ from swarmtui.commands.framework.options.one_off import (
 from swarmtui.commands.framework.options.project import FILE_OPTIONS, FREE_PORTS
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.workspace.loading.temporary_rules import refuse_project_files
 from swarmtui.objects.addresses import published_addresses
@@ -49,6 +50,7 @@ from swarmtui.parsing.tables import typo_hint
 from swarmtui.project.compose.secrets import secret_variables
 from swarmtui.util.errors import ExpectedError
 lazy from swarmtui.commands.docker_swarm.run.command import run
+lazy from swarmtui.commands.framework.machine_api import Machine
 lazy from swarmtui.commands.interactive.one_off import Project
 lazy from swarmtui.commands.interactive.one_off_container import RunOverrides
 lazy from swarmtui.commands.local.apply.file_specs import merge_with_file
@@ -63,7 +65,7 @@ lazy from swarmtui.commands.machine.container_commands import run_container
 lazy from swarmtui.commands.workspace.loading.cluster_files import refuse_missing_env_files
 lazy from swarmtui.commands.workspace.loading.file_choice import refuse_other_files_for_run
 lazy from swarmtui.commands.workspace.loading.project import load_project
-lazy from swarmtui.commands.workspace.loading.shell import note_overridden_variables
+lazy from swarmtui.commands.workspace.loading.shell import describe_overridden_variables
 lazy from swarmtui.project.compose.service import written_entrypoint
 lazy from swarmtui.project.selection import select_services, without_manual_jobs
 
@@ -85,16 +87,20 @@ async def run_run(context: Context, arguments: Arguments) -> None:
         with_manual_jobs=True,
         typed=TypedCommand("run", arguments.words, arguments.global_words),
     )
-    project = _load_with_service(context, options, name)
+    project = _load_with_service(context.place, context.machine, options, name)
     is_temporary = project.existing_cluster is not None and project.existing_cluster.is_temporary
     if not is_temporary:
-        refuse_other_files_for_run(context, project, options)
+        refuse_other_files_for_run(context.place, context.machine, project, options)
     if name in project.services and not is_temporary:
-        one_off = as_one_off(project.services[name], arguments.get_texts("command"), env_overrides(arguments, context))
+        one_off = as_one_off(
+            project.services[name], arguments.get_texts("command"), env_overrides(arguments, context.place)
+        )
         await check_before_dependencies(context, options, project, one_off)
 
     async def run_earlier_job(job: str) -> int:
-        prepared = await _prepare(context, options, job, _load_with_service(context, options, job), dependencies)
+        prepared = await _prepare(
+            context, options, job, _load_with_service(context.place, context.machine, options, job), dependencies
+        )
         with keeping_input_and_output():
             # A job may handle Ctrl-C and exit with 0, although its work is not done.
             return await _run_one_off(
@@ -103,7 +109,9 @@ async def run_run(context: Context, arguments: Arguments) -> None:
 
     async with AsyncExitStack() as dependencies:  # they keep running until the last job has ended
         if await run_earlier_jobs(project.file, name, run_earlier_job, context.out, no_deps=options.no_deps):
-            project = _load_with_service(context, options, name)  # the jobs may have created the cluster
+            project = _load_with_service(
+                context.place, context.machine, options, name
+            )  # the jobs may have created the cluster
         prepared = await _prepare(context, options, name, project, dependencies)
         if code := await _run_one_off(context, arguments, options, prepared):
             raise FailedWith("", code)
@@ -111,7 +119,7 @@ async def run_run(context: Context, arguments: Arguments) -> None:
 
 async def run_docker_run(context: Context, arguments: Arguments) -> None:
     refuse_variable_as_name(arguments.get_text("service"))
-    await run(context, arguments, env_overrides(arguments, context))
+    await run(context, arguments, env_overrides(arguments, context.place))
 
 
 def _arguments_of_earlier_job(arguments: Arguments, job: str) -> Arguments:
@@ -175,14 +183,16 @@ async def _run_one_off(
     if project.cluster_exists and not project.is_copy:
         manifest = context.machine.manifest(project.directory)
     sources = project.file.sources if project.file is not None else ()
-    files = read_task_files(context, service, sources)
+    files = read_task_files(context.out, service, sources)
     withheld = frozenset(secret_variables(sources))
     specs = file_specs | {stored.name: stored.spec for stored in deployed.values()}
     one_off_project = Project(project.base, file, manifest, published_addresses(specs.values()), files, withheld)
-    overrides = env_overrides(arguments, context)
+    overrides = env_overrides(arguments, context.place)
     if project.ports is not None:
         overrides = project.ports.table.with_new_variables(service.task_template, overrides)
-        for text in await describe_old_ports_of_run(context, project, service, command, overrides):
+        for text in await describe_old_ports_of_run(
+            context.place, context.machine, project, service, command, overrides
+        ):
             context.out.show(Note(text))
     await check_settings(context, options, project, as_one_off(service, command, overrides))
     if service.task_template.is_container:
@@ -196,7 +206,8 @@ async def _run_one_off(
     entrypoint_override = arguments.get(ENTRYPOINT)
     entrypoint = _entrypoint_of_process(service, project) if entrypoint_override is None else ()
     command = (*(entrypoint_override or ()), *command)
-    note_overridden_variables(context, project, [service], overrides)
+    if note := describe_overridden_variables(context.place, project, [service], overrides):
+        context.out.show(Note(note))
     with context.machine.prepare_one_off(
         service, entrypoint, command, one_off_project, context.place.environment
     ) as program:
@@ -222,13 +233,13 @@ def _entrypoint_of_process(service: ServiceSpec, project: LoadedProject) -> tupl
     return words if service.task_template.container_spec.args[: len(words)] == words else ()
 
 
-def env_overrides(arguments: Arguments, context: Context) -> dict[str, str]:
+def env_overrides(arguments: Arguments, place: Place) -> dict[str, str]:
     """Return the variables of -e. A name without a value is copied from the shell."""
     variables = {}
     for text in arguments.repeated(VARIABLES):
         name, equals, value = text.partition("=")
-        if equals or name in context.place.environment:
-            variables[name] = value if equals else context.place.environment[name]
+        if equals or name in place.environment:
+            variables[name] = value if equals else place.environment[name]
     return variables
 
 
@@ -239,11 +250,11 @@ def refuse_variable_as_name(name: str) -> None:
         raise CommandFailed(f"no such service: {key}=...; put -e before each variable")
 
 
-def _load_with_service(context: Context, options: UpOptions, name: str) -> LoadedProject:
+def _load_with_service(place: Place, machine: Machine, options: UpOptions, name: str) -> LoadedProject:
     """Load the project as `up` would, enabling the named service even if its profile is off."""
-    project = load_project(context, options)
+    project = load_project(place, machine, options)
     if project.file is not None and name in project.file.inactive_services:
-        return load_project(context, attrs.evolve(options, names=(name,), no_deps=False))
+        return load_project(place, machine, attrs.evolve(options, names=(name,), no_deps=False))
     return project
 
 

@@ -25,11 +25,13 @@ from swarmtui.commands.cluster.query.views import fetch_for_listing
 from swarmtui.commands.cluster.resources.secrets import read_value, value_store
 from swarmtui.commands.cluster.waiting.ending import end_wait
 from swarmtui.commands.cluster.waiting.services import wait_for_services
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Risk, flag, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.options.service import LABEL
 from swarmtui.commands.framework.output import Inspection, Line, Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND, DETACH
 from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.secret_references import (
@@ -40,6 +42,7 @@ from swarmtui.objects.secret_references import (
     newest_by_name,
 )
 from swarmtui.project.compose.secrets import ValueSource
+lazy from swarmtui.client.cluster import Cluster
 lazy from swarmtui.client.secrets import is_value_lost
 lazy from swarmtui.commands.cluster.resources.supplied_values import find_supplied_values, refuse_other_value
 lazy from swarmtui.commands.docker_swarm import values
@@ -49,13 +52,13 @@ FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "values are sto
 
 
 @contextmanager
-def _read_value(kind: str, context: Context, arguments: Arguments) -> Iterator[bytes | bytearray]:
+def _read_value(kind: str, place: Place, arguments: Arguments) -> Iterator[bytes | bytearray]:
     name = arguments.get_text("name")
     file = arguments.value(FILE)
     if file == "-":
-        yield _require_non_empty(kind, context.read_input(BYTES_MAX[kind] + 1))
+        yield _require_non_empty(kind, place.read_input(BYTES_MAX[kind] + 1))
         return
-    path = context.place.working_directory / os.path.expanduser(file)
+    path = place.working_directory / os.path.expanduser(file)
     if not os.path.exists(path):  # do not print the argument, which may be the secret itself
         raise CommandFailed(f"no such file; specify the file that contains the {kind}, or - for standard input")
     with read_value(ValueSource(kind, name, name, file=str(path))) as value:
@@ -70,18 +73,18 @@ def _require_non_empty(kind: str, value: bytes | bytearray) -> bytes | bytearray
 
 async def run_create(kind: str, context: Context, arguments: Arguments) -> None:
     labels = dict(arguments.repeated(LABEL))
-    with _read_value(kind, context, arguments) as value:
-        id = await value_store(context, kind).create(arguments.get_text("name"), value, labels=labels)
+    with _read_value(kind, context.place, arguments) as value:
+        id = await value_store(context.cluster, kind).create(arguments.get_text("name"), value, labels=labels)
     context.out.show(Line(id, "ID"))
 
 
 async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
-    with _read_value(kind, context, arguments) as value:
-        stored = await value_store(context, kind).inspect(arguments.get_text("name"))
+    with _read_value(kind, context.place, arguments) as value:
+        stored = await value_store(context.cluster, kind).inspect(arguments.get_text("name"))
         supplied = find_supplied_values(context, await context.cluster.services.list())
         if source := supplied.get((kind, stored.name.lower())):
-            refuse_other_value(context, source, value)
-        services = await value_store(context, kind).update(arguments.get_text("name"), value)
+            refuse_other_value(context.place, source, value)
+        services = await value_store(context.cluster, kind).update(arguments.get_text("name"), value)
     context.out.show(Line(arguments.get_text("name")))
     if services and not arguments.get(DETACH):
         awaited = await wait_for_services(context, services, quiet=arguments.get_flag("quiet"), until_updated=True)
@@ -93,7 +96,7 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
     records = select_values(tables.values, arguments.repeated(FILTER))
     context.out.show(value_listing(kind, records, tables.services, tables.row_format(context, arguments)))
     for record in records:
-        if isinstance(record, Secret) and not arguments.get(QUIET) and _is_lost(context, record):
+        if isinstance(record, Secret) and not arguments.get(QUIET) and _is_lost(context.cluster, record):
             note = (
                 f"{record.name} was encrypted with a key that this cluster does not have; "
                 f"set it again with: swarmtui secret update {record.name} FILE"
@@ -101,9 +104,9 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
             context.out.show(Note(note))
 
 
-def _is_lost(context: Context, secret: Secret) -> bool:
+def _is_lost(cluster: Cluster, secret: Secret) -> bool:
     try:
-        return is_value_lost(context.cluster.secrets, secret)
+        return is_value_lost(cluster.secrets, secret)
     except Refused:  # this client may not read the keys
         return False
 
@@ -125,15 +128,15 @@ async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None
     objects = [{**to_api_json(record), **(STALE if tables.stale else {})} for record in records]
     pretty = "\n\n".join(map(pretty_secret_or_config, records)) if arguments.get_flag("pretty") else ""
     context.out.show(Inspection(objects, pretty))
-    report_missing(context, missing)
+    report_missing(context.out, missing)
 
 
 async def run_rm(kind: str, context: Context, arguments: Arguments) -> None:
     async def remove(word: str) -> None:
-        await value_store(context, kind).remove(word)
+        await value_store(context.cluster, kind).remove(word)
         context.out.show(Line(word))
 
-    await for_each(context, arguments.get_texts("names"), remove)
+    await for_each(context.out, arguments.get_texts("names"), remove)
 
 
 def _make_commands(kind: str) -> tuple[Command, ...]:

@@ -21,17 +21,8 @@ from swarmtui.commands.cluster.services.renew import change_and_renew
 from swarmtui.commands.cluster.services.spec_change import change_spec
 from swarmtui.commands.cluster.waiting.ending import end_wait
 from swarmtui.commands.cluster.waiting.services import wait_for_changed_services, wait_for_services
-from swarmtui.commands.framework.command import (
-    YES,
-    Arguments,
-    Command,
-    Completes,
-    Context,
-    Parameter,
-    Risk,
-    flag,
-    positional,
-)
+from swarmtui.commands.framework.command import YES, Arguments, Command, Completes, Parameter, Risk, flag, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.options.ports import PUBLISH_ADD
 from swarmtui.commands.framework.options.risk import ACCEPT_RISK
@@ -47,6 +38,7 @@ from swarmtui.commands.framework.options.service import (
 )
 from swarmtui.commands.framework.options.update import refuse_changes_with_rollback
 from swarmtui.commands.framework.output import Inspection, Line, Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.images.newer_images import newer_images
 from swarmtui.commands.local.images.pins import refuse_image_of_other_checkout
 from swarmtui.commands.verbs.service_listings import SERVICES
@@ -76,7 +68,7 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
     objects = [{**to_api_json(service), **(STALE if tables.stale else {})} for service in services]
     pretty = "\n\n".join(pretty_service(service) for service in services) if arguments.get_flag("pretty") else ""
     context.out.show(Inspection(objects, pretty))
-    report_missing(context, missing)
+    report_missing(context.out, missing)
 
 
 async def run_logs(context: Context, arguments: Arguments) -> None:
@@ -87,7 +79,7 @@ async def run_logs(context: Context, arguments: Arguments) -> None:
 
 async def run_create(context: Context, arguments: Arguments) -> None:
     name = arguments.get_text("name") or random_service_name()
-    spec = build_spec(arguments, name, _service_inputs(context), lambda text: context.out.show(Note(text)))
+    spec = build_spec(arguments, name, _service_inputs(context.place), lambda text: context.out.show(Note(text)))
     if spec.task_template.is_container:
         spec = (await with_chosen_ports(context, {name: spec}))[name]
     with_secret_and_config_ids = await make_id_resolver(context, arguments)
@@ -98,11 +90,11 @@ async def run_create(context: Context, arguments: Arguments) -> None:
         await end_wait(context, awaited)
 
 
-def _service_inputs(context: Context) -> ServiceInputs:
+def _service_inputs(place: Place) -> ServiceInputs:
     def read_file(name: str) -> str:
-        return decode_text(read_user_file(context.place.working_directory / name))
+        return decode_text(read_user_file(place.working_directory / name))
 
-    return ServiceInputs(context.place.environment, read_file)
+    return ServiceInputs(place.environment, read_file)
 
 
 async def run_update(context: Context, arguments: Arguments) -> None:
@@ -119,7 +111,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
 
     def change(spec: ServiceSpec) -> ServiceSpec:
         nonlocal port_notes
-        spec = updated_spec(spec, arguments, _service_inputs(context))
+        spec = updated_spec(spec, arguments, _service_inputs(context.place))
         if arguments.repeated(PUBLISH_ADD) and spec.task_template.is_container:
             spec, port_notes = choose_publishers(spec)
         return with_secret_and_config_ids(spec)
@@ -152,7 +144,7 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
             return apply_force(service, spec)
         return service if spec == service.spec else with_spec(service, spec)
 
-    return await change_and_renew(context, current, updated_service, renewal)
+    return await change_and_renew(context.cluster, current, updated_service, renewal)
 
 
 async def run_rollback(context: Context, arguments: Arguments) -> None:
@@ -180,7 +172,7 @@ async def run_scale(context: Context, arguments: Arguments) -> None:
         scaled.append(service)
 
     await for_each(
-        context, list(replicas_of), scale, afterwards=lambda: _wait_unless_detached(context, arguments, scaled)
+        context.out, list(replicas_of), scale, afterwards=lambda: _wait_unless_detached(context, arguments, scaled)
     )
 
 
@@ -198,7 +190,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
         await context.cluster.transact(Transaction((Remove("service", service.id),)))
         context.out.show(Line(word))
 
-    await for_each(context, list(arguments.repeated(SERVICES)), remove)
+    await for_each(context.out, list(arguments.repeated(SERVICES)), remove)
 
 
 # The handlers for --docker are imported only when they run.

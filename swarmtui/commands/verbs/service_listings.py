@@ -16,7 +16,8 @@ from swarmtui.commands.cluster.query.listing_options import (
 from swarmtui.commands.cluster.query.listings import service_listing
 from swarmtui.commands.cluster.query.targets import find_service
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch_for_listing, fetch_host_report
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.health.ports.listening import listeners_by_task
 from swarmtui.health.verdict import find_swarm_notes, find_troubles
@@ -58,7 +59,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     ids = {service.id for service in services}
     if services:
         await show_tasks(context, arguments, tables, [task for task in tables.tasks if task.service_id in ids])
-    report_missing(context, missing)
+    report_missing(context.out, missing)
 
 
 COMMANDS: tuple[Command, ...] = (

@@ -12,13 +12,13 @@ from swarmtui.commands.framework.command import (
     Arguments,
     Command,
     Completes,
-    Context,
     Needs,
     Risk,
     flag,
     option,
     positional,
 )
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import PredictedEffect, TargetView, predict_service_stop
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.options.compose import DEPLOY_TIMEOUT

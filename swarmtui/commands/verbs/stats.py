@@ -15,7 +15,8 @@ from swarmtui.commands.cluster.query.stats_rows import (
     usage_figures,
 )
 from swarmtui.commands.cluster.query.views import fetch, fetch_view, paused_nodes
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, flag, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Listing, Row
 from swarmtui.objects.records import Task
 lazy from swarmtui.commands.docker_swarm import stats

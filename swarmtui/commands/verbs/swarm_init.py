@@ -21,7 +21,8 @@ import trio
 from msgspec.structs import replace
 
 from swarmtui.commands.cluster.query.quorum_advice import RESTORE
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, Risk, flag, option
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Needs, Risk, flag, option
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Document, Note
@@ -32,6 +33,7 @@ from swarmtui.host.provision.survey import DirectoryCondition, ManagerSurvey
 from swarmtui.objects.membership import majority, node_of
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, LogLines, LogRange, NodeReport
+lazy from swarmtui.commands.framework.machine_api import Machine
 lazy from swarmtui.commands.local.recovery.damaged_manager import recover_damaged_manager
 lazy from swarmtui.datadir.members import commands_to_rejoin
 lazy from swarmtui.host.provision.create import commands_to_replace_manager
@@ -148,15 +150,16 @@ async def run_init(context: Context, arguments: Arguments) -> None:
         )
     machine = context.machine
     if context.connected_cluster is None:
-        directory = select(context, SCOPES["swarm init"]).directory
-        refuse_other_project(context, directory, Intent.STOP)
+        directory = select(context.place, context.machine, SCOPES["swarm init"]).directory
+        for note in refuse_other_project(context.place, context.machine, directory, Intent.STOP):
+            context.out.show(Note(note))
     else:  # the console acts only on its own cluster
         directory = context.connected_cluster.directory
     if await _salvage_if_damaged(context, arguments, directory):
         return
     if not machine.is_running(directory):
         plan = await _plan_and_confirm(context, arguments, directory)
-        epoch = await _force_new_cluster(context, directory, plan)
+        epoch = await _force_new_cluster(context.machine, directory, plan)
         _report_recovery(context, directory, plan, epoch, "start it with: swarmtui up")
         return
     async with machine.connect(directory) as cluster:
@@ -168,7 +171,7 @@ async def run_init(context: Context, arguments: Arguments) -> None:
             survey.name for survey in (*plan.others, plan.survivor) if survey.condition is DirectoryCondition.RUNNING
         ]
         await _stop_nodes(cluster, running)
-        epoch = await _force_new_cluster(context, directory, plan)
+        epoch = await _force_new_cluster(context.machine, directory, plan)
         await cluster.host.power(plan.survivor.name, "start")
         await _wait_until_leader(cluster, plan.survivor.name)
         await _end_faults_of_excluded(cluster, plan)
@@ -273,8 +276,8 @@ async def _end_faults_of_excluded(cluster: Cluster, plan: RecoveryPlan) -> None:
             await cluster.host.heal_and_report([survey.name for survey in plan.others])
 
 
-async def _force_new_cluster(context: Context, directory: Path, plan: RecoveryPlan) -> Epoch:
-    return await trio.to_thread.run_sync(context.machine.force_new_cluster, directory, plan.survivor.name)
+async def _force_new_cluster(machine: Machine, directory: Path, plan: RecoveryPlan) -> Epoch:
+    return await trio.to_thread.run_sync(machine.force_new_cluster, directory, plan.survivor.name)
 
 
 async def _wait_until_leader(cluster: Cluster, name: str) -> None:

@@ -6,7 +6,8 @@ import trio
 
 from swarmtui.commands.cluster.query.targets import resolve_node
 from swarmtui.commands.cluster.query.views import fetch_view
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Risk, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.verbs.faults import FOR

@@ -5,10 +5,12 @@ from collections.abc import Iterable, Iterator
 import psutil
 
 from swarmtui.commands.cluster.query.running_task import locate_task, running_tasks
-from swarmtui.commands.framework.command import Arguments, Command, Context
+from swarmtui.commands.framework.command import Arguments, Command
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.compose import SERVICES
 from swarmtui.commands.framework.output import Column, Listing, Row
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, run_docker
 from swarmtui.inspection.usage import pids_of_task
 from swarmtui.platforms.psutil_errors import UNREADABLE
@@ -29,7 +31,7 @@ async def run_top(context: Context, arguments: Arguments) -> None:
         _, node, surroundings = await locate_task(context, task.id, attach=False)
         processes: Iterable[Process]
         if surroundings.container:
-            processes = await _container_processes(context, surroundings)
+            processes = await _container_processes(context.place, surroundings)
         else:
             processes = _process_tree(task.status.pid)
         for user, pid, command in processes:
@@ -37,9 +39,9 @@ async def run_top(context: Context, arguments: Arguments) -> None:
     context.out.show(Listing(COLUMNS, rows, quiet="PID"))
 
 
-async def _container_processes(context: Context, surroundings: TaskSurroundings) -> list[Process]:
+async def _container_processes(place: Place, surroundings: TaskSurroundings) -> list[Process]:
     """List a container's processes. Docker and Podman both print the user and PID first, and the command last."""
-    environment = context.place.environment
+    environment = place.environment
     command = (*docker_argv_for_engine(surroundings.engine, environment), "top", surroundings.container)
     result = await run_docker(environment, command, capture_stdout=True, capture_stderr=True)
     if result.returncode:

@@ -2,17 +2,8 @@
 
 import attrs
 
-from swarmtui.commands.framework.command import (
-    Arguments,
-    Command,
-    Completes,
-    Context,
-    Needs,
-    Risk,
-    flag,
-    option,
-    positional,
-)
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Needs, Risk, flag, option, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.options.compose import IMAGE_OPTIONS, NO_COLOR, REMOVE_ORPHANS, parse_seconds
 from swarmtui.commands.framework.options.project import FILE_OPTIONS, FREE_PORTS
 from swarmtui.commands.framework.options.scale import parse_scale

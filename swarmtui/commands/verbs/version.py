@@ -1,6 +1,7 @@
 """`version`: prints the version of swarmtui."""
 
-from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
+from swarmtui.commands.framework.command import Arguments, Command, Needs, flag
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.version import __version__
 

@@ -1,6 +1,7 @@
 """`watch`: updates services when their source files change."""
 
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Risk, flag, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.options.project import FILE_OPTIONS
 from swarmtui.commands.framework.options.up import UpOptions
 lazy from swarmtui.commands.local.watch.actions import watch_project

@@ -14,8 +14,9 @@ import trio
 from swarmtui.cli.lesson import run_command
 from swarmtui.client.discovery import read_manifest
 from swarmtui.client.recording_file import RecordingReader
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.teaching.catalogue import find_lesson
 from swarmtui.commands.local.teaching.own_cluster import start_cluster
 from swarmtui.commands.local.teaching.player import Player

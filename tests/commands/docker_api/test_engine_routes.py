@@ -12,6 +12,7 @@ from trio.testing import memory_stream_pair
 from swarmtui.commands.docker_api import routes
 from swarmtui.commands.docker_api.engine_routes import is_upload
 from swarmtui.commands.docker_api.volume_choice import InEngine, is_engines_volume, is_owned_by_stack
+from swarmtui.commands.framework.output import CollectedOutput
 from swarmtui.docker_swarm.api_server import ApiConnection, _forwarded_request
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.stacks import STACK_LABEL
@@ -22,9 +23,11 @@ from tests.agent.canned_engine import canned_engine, json_response
 async def exchange(address: str, line: str, body: bytes = b"") -> bytes:
     """Return the whole response. The cluster has no directory, so only the caller's engine can be known."""
     cluster = SimpleNamespace(manifest=SimpleNamespace(name="test", id="0123456789", compose_project=""))
-    context = SimpleNamespace(place=SimpleNamespace(environment={"DOCKER_HOST": address}), cluster=cluster)
+    context = SimpleNamespace(
+        place=SimpleNamespace(environment={"DOCKER_HOST": address}), cluster=cluster, out=CollectedOutput()
+    )
     client, server = memory_stream_pair()
-    answer, explain = partial(routes.route_request, context), partial(routes.to_api_error, context)
+    answer, explain = partial(routes.route_request, context), partial(routes.to_api_error, context.out)
 
     async def serve() -> None:
         async with server:

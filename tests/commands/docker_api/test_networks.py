@@ -53,7 +53,7 @@ def fake(monkeypatch) -> FakeEngine:
 
 
 async def remove() -> None:
-    await bridges.remove_bridge(SimpleNamespace(cluster=SimpleNamespace(manifest=MANIFEST)), NETWORK)
+    await bridges.remove_bridge(SimpleNamespace(place=None, cluster=SimpleNamespace(manifest=MANIFEST)), NETWORK)
 
 
 @pytest.mark.parametrize("container", ["task", "ep-1"])

@@ -33,7 +33,7 @@ async def connected(answer=None):
     context = SimpleNamespace(out=CollectedOutput(), wall=lambda: 100.0)
     client, server = memory_stream_pair()
     connection = ApiConnection(
-        server, answer or partial(routes.route_request, context), partial(routes.to_api_error, context)
+        server, answer or partial(routes.route_request, context), partial(routes.to_api_error, context.out)
     )
     with trio.fail_after(REQUEST_TIMEOUT_S + 0.5):
         async with trio.open_nursery() as nursery, client:

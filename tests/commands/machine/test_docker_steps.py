@@ -2,9 +2,10 @@
 
 import pytest
 
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.machine.docker_steps import run_docker_step
 
 FAILING = ("/bin/sh", "-c", "for n in 1 2 3 4 5 6 7; do echo $n; done; echo; echo no such file >&2; exit 3")

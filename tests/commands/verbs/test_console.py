@@ -3,11 +3,12 @@
 import pytest
 import trio
 
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import CollectedOutput, Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.up.bring_up import bring_up
 from swarmtui.commands.verbs.console import run_console
 from swarmtui.interpreter.grammar import parse, split_line

@@ -10,9 +10,11 @@ import trio
 import trio.testing
 
 from swarmtui.commands.cluster.logs.task_output import LOG_OPTIONS, show_logs
-from swarmtui.commands.framework.command import Arguments, Context, Place
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import CollectedOutput, Document, Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.objects.events import Event
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service, Task, TaskStatus

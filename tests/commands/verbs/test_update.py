@@ -8,9 +8,10 @@ import trio
 
 from swarmtui.client import Refused
 from swarmtui.commands.cluster.waiting.services import wait_for_services
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import CollectedOutput, Line
+from swarmtui.commands.framework.place import Place
 from swarmtui.objects.operations import Update
 from swarmtui.objects.specs import ReplicatedMode, UpdateConfig
 from swarmtui.objects.states import FailureAction, UpdateOrder, UpdateState

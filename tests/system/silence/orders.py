@@ -11,8 +11,10 @@ from typing import Any, get_origin
 import attrs
 
 from swarmtui.client.cluster import Cluster
-from swarmtui.commands.framework.command import Command, Completes, Context, Needs, Parameter, Place, Risk
+from swarmtui.commands.framework.command import Command, Completes, Needs, Parameter, Risk
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.grammar import parse

@@ -13,7 +13,8 @@ import trio
 
 from swarmtui.cli.run_command import execute
 from swarmtui.client.discovery import CLUSTER_VARIABLE
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.interpreter.execution import with_global_options
 from swarmtui.interpreter.grammar import parse
 from swarmtui.interpreter.terminal import Terminal

@@ -5,8 +5,7 @@ import re
 import pytest
 
 from swarmtui.client.start_protocol import StartRequest
-from swarmtui.commands.framework.command import Context, Place
-from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.temporary.project import read_isolated_project
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.workspace.loading import cluster_files
@@ -72,6 +71,6 @@ async def test_every_command_reads_the_same_project(
     assert (sorted(re.findall(r"(?m)^  (\w+):$", exported)), value in exported) == (services.split(), True)
     if not options:
         place = Place(None, world.project, world.environment | shell)
-        read_isolated_project(Context(out=CollectedOutput(), place=place, machine=ThisMachine()), StartRequest())
+        read_isolated_project(place, ThisMachine(), StartRequest())
         assert read[0] == (services.split(), True)
         assert read[-1] == (sorted({*services.split(), "tool"}), True)  # it also needs the ports of other profiles

@@ -9,7 +9,8 @@ from msgspec.structs import replace
 
 from swarmtui.commands.cluster.logs.sources import LogSource
 from swarmtui.commands.cluster.query.time_span import Span, requested_span
-from swarmtui.commands.framework.command import Arguments, Context, option
+from swarmtui.commands.framework.command import Arguments, option
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import creation_order

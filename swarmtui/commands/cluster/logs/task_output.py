@@ -21,7 +21,8 @@ from swarmtui.commands.cluster.query.listing_options import NO_RESOLVE
 from swarmtui.commands.cluster.query.targets import EVERY_KIND, TargetKind
 from swarmtui.commands.cluster.query.time_span import SINCE, UNTIL
 from swarmtui.commands.cluster.query.views import fetch, fetch_view, paused_nodes
-from swarmtui.commands.framework.command import Arguments, Context, flag
+from swarmtui.commands.framework.command import Arguments, flag
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import Reworded, SomeFailed, TryLater
 from swarmtui.commands.framework.options.compose import NO_COLOR
@@ -29,6 +30,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.task_calls import LOST_TO_ROTATION, OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
+lazy from swarmtui.client.cluster import Cluster
 
 NEW_TASKS_POLL_S = 0.25
 FIRST_RESPONSE_TIMEOUT_S = 2.0  # for each node's first response; a paused node never sends one
@@ -99,11 +101,11 @@ async def show_logs(
         await _follow_logs(context, request, view, sources, find_remaining, printer, notes)
     elif words or arguments.if_declared("latest"):
         sources = find(await fetch_view(context, "node", "service", "task"))
-        await _show_from_nodes(context, request, sources, printer.show, notes)
+        await _show_from_nodes(context.cluster, request, sources, printer.show, notes)
     else:  # the status is needed only to resolve targets, and fetching it polls every node
         tables = await fetch(context, "node", "task")
         sources = sources_for_tasks(tables.tasks, tables.node_names, arguments, started_at)
-        await _show_from_nodes(context, request, sources, printer.show, notes)
+        await _show_from_nodes(context.cluster, request, sources, printer.show, notes)
     printer.finish(sources)
     notes.raise_if_unread()
     may_hide_earlier_output = bool(started_at and request.tail) and request.span.until is None
@@ -141,13 +143,13 @@ async def _cluster_start_time(context: Context) -> float:
 
 
 async def _show_from_nodes(
-    context: Context, request: LogRequest, sources: Sequence[LogSource], show: Show, notes: _MissingOutputNotes
+    cluster: Cluster, request: LogRequest, sources: Sequence[LogSource], show: Show, notes: _MissingOutputNotes
 ) -> None:
     """Print the past output of a running cluster. Paused nodes would not answer, so they only get a note."""
-    paused = await paused_nodes(context.cluster)
+    paused = await paused_nodes(cluster)
     skipped = [source for source in sources if source.task.node_id in paused]
     sources = [source for source in sources if source.task.node_id not in paused]
-    await _show_past_output(request, sources, show, notes, context.cluster.stream, FIRST_RESPONSE_TIMEOUT_S)
+    await _show_past_output(request, sources, show, notes, cluster.stream, FIRST_RESPONSE_TIMEOUT_S)
     skipped_by_prefix = {source.prefix: source for source in skipped}
     for source in skipped_by_prefix.values():
         notes.report_unread(source, TryLater(f"{source.node_name} is paused, so its output is not shown"))

@@ -11,7 +11,8 @@ import trio
 
 from swarmtui.commands.cluster.query.target_effects import predict_effect
 from swarmtui.commands.cluster.query.views import fetch_view
-from swarmtui.commands.framework.command import YES, Arguments, Command, Context
+from swarmtui.commands.framework.command import YES, Arguments, Command
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import PredictedEffect
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note

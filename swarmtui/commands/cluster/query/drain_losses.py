@@ -3,7 +3,7 @@
 from collections import Counter
 
 from swarmtui.commands.cluster.query.views import fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.specs import ReplicatedMode

@@ -6,10 +6,11 @@ from swarmtui.commands.cluster.query.container_state import ContainerState, cont
 from swarmtui.commands.cluster.query.filters import apply_filters, parse_filter, task_filters
 from swarmtui.commands.cluster.query.listings import task_display_name, task_listing
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch_host_report
-from swarmtui.commands.framework.command import Arguments, Context, flag, option
+from swarmtui.commands.framework.command import Arguments, flag, option
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.index import FORMAT
-from swarmtui.commands.framework.output import Failure
+from swarmtui.commands.framework.output import Failure, Output
 from swarmtui.health.ports.listening import listeners_by_task
 from swarmtui.health.ports.troubles import unanswering_task_ids
 from swarmtui.objects.addresses import slot_port
@@ -96,10 +97,10 @@ def look_up_all[T](words: Iterable[str], find: Callable[[str], T]) -> tuple[list
     return objects, missing
 
 
-def report_missing(context: Context, missing: Sequence[str]) -> None:
+def report_missing(out: Output, missing: Sequence[str]) -> None:
     """Print the errors from `look_up_all`, and raise SomeFailed if there are any."""
     for text in missing:
-        context.out.show(Failure(text))
+        out.show(Failure(text))
     if missing:
         raise SomeFailed(1)
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.util import loopback
 from swarmtui.wire.host_calls import HostReport

@@ -7,7 +7,6 @@ from typing import Any
 import msgspec
 import trio
 
-from swarmtui.commands.framework.command import Context
 from swarmtui.health.headline import headline
 from swarmtui.health.notes import HealthNote
 from swarmtui.health.ports.troubles import ACCEPT_TIMEOUT_S
@@ -16,14 +15,14 @@ from swarmtui.health.status import ClusterStatus
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Records
+lazy from swarmtui.client.cluster import Cluster
 
 RELOAD_POLL_S = 0.25
 LATE_HOST_S = 2.0
 
 
-async def poll_after_reloads(context: Context) -> tuple[ClusterStatus, Records | None, HostReport | None]:
+async def poll_after_reloads(cluster: Cluster) -> tuple[ClusterStatus, Records | None, HostReport | None]:
     """Poll the cluster once it is known whether the ports that have just closed or stalled were only reloading."""
-    cluster = context.cluster
     status, records, host = await cluster.status_with_sources()
     has_waited = False
     with suppress(ExpectedError), trio.move_on_after(ACCEPT_TIMEOUT_S + LATE_HOST_S):

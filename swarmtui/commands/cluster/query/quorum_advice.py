@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 
 from swarmtui.commands.cluster.query.log_replay import managers_reading_logs
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import SomeFailed, TryLater
 from swarmtui.commands.framework.output import Failure
 from swarmtui.datadir.manifest_file import UnreadableCluster

@@ -14,7 +14,8 @@ from swarmtui.commands.cluster.query.targets import (
     resolve,
 )
 from swarmtui.commands.cluster.query.views import fetch_view
-from swarmtui.commands.framework.command import Arguments, Completes, Context, positional
+from swarmtui.commands.framework.command import Arguments, Completes, positional
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.compose import REPLICA

@@ -10,7 +10,7 @@ from swarmtui.commands.cluster.query.service_addresses import addresses_of, summ
 from swarmtui.commands.cluster.query.status_text import format_status, status_json
 from swarmtui.commands.cluster.query.views import TableSnapshot, tables_from_records
 from swarmtui.commands.framework.advice import with_selection
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.workspace.selection.project import selecting_options
 from swarmtui.health.notes import find_notes
@@ -55,7 +55,7 @@ async def build_status(
         status, problems, advice, waiting, facts.faults, notes=notes, addresses=summaries, told_elsewhere=told_elsewhere
     )
     values = status_json(status, problems, notes, {service.name: addresses_of(service) for service in tables.services})
-    return Document(values, with_selection(text + _upgrade_note(host), selecting_options(context)))
+    return Document(values, with_selection(text + _upgrade_note(host), selecting_options(context.place)))
 
 
 def _upgrade_note(host: HostReport | None) -> str:

@@ -11,8 +11,9 @@ from msgspec import Struct
 
 from swarmtui.client.elections import read_consistent
 from swarmtui.commands.cluster.query.listings import RowFormat
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.objects.records import Cluster, Config, Node, Secret, Service, Task

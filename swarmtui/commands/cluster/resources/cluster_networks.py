@@ -14,7 +14,6 @@ import msgspec
 from msgspec import Struct
 
 from swarmtui.client.elections import read_consistent
-from swarmtui.commands.framework.command import Context
 from swarmtui.engine.labels import name_with_id, network_name
 from swarmtui.objects.identifiers import ID_LENGTH
 from swarmtui.objects.manifest import Manifest
@@ -23,6 +22,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import check_secret_or_config_name
 from swarmtui.objects.specs import TaskSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
+lazy from swarmtui.client.cluster import Cluster
 
 KEY_PREFIX = "swarmtui/networks/"
 SHORT_ID_LENGTH = 12
@@ -128,22 +128,20 @@ def service_using(network: Network, services: Iterable[Service], manifest: Manif
     return None
 
 
-async def stored_networks(context: Context) -> list[Network]:
+async def stored_networks(cluster: Cluster) -> list[Network]:
     networks = []
-    for record in await read_consistent(context.cluster.kv.list, KEY_PREFIX):
+    for record in await read_consistent(cluster.kv.list, KEY_PREFIX):
         with suppress(ValueError):  # skip invalid entries: any client can write keys
             networks.append(parse_network(record.value))
     return networks
 
 
-async def cluster_networks(context: Context, services: Iterable[Service]) -> list[Network]:
+async def cluster_networks(cluster: Cluster, services: Iterable[Service]) -> list[Network]:
     networks = [Network(name) for name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS)]
     used_networks = [
-        network
-        for service in services
-        for network in task_networks(service.spec.task_template, context.cluster.manifest)
+        network for service in services for network in task_networks(service.spec.task_template, cluster.manifest)
     ]
     # A network's own stack comes last, so that its definition wins over another stack's reference to it.
     networks += sorted(used_networks, key=lambda network: not network.spec.name)
-    networks += await stored_networks(context)
+    networks += await stored_networks(cluster)
     return list({network.name: network for network in networks}.values())

@@ -8,7 +8,7 @@ import trio
 
 from swarmtui.agent.containers.volumes import can_recreate, engine_mount, has_other_driver, missing_volume_text
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.engine.address import NoEngine, find_engine
@@ -19,19 +19,19 @@ from swarmtui.objects.specs import Mount
 CHECK_LIMIT_S = 10.0
 
 
-async def ask_engine[T](context: Context, question: Callable[[Engine], Awaitable[T]]) -> T | None:
+async def ask_engine[T](place: Place, question: Callable[[Engine], Awaitable[T]]) -> T | None:
     """Return the engine's answer, or None if it gives none. Each task makes its own checks when it starts."""
     with trio.move_on_after(CHECK_LIMIT_S), contextlib.suppress(NoEngine, TaskUnreachable):
-        async with connect_to_engine(find_engine(context.place.environment)) as engine:
+        async with connect_to_engine(find_engine(place.environment)) as engine:
             return await question(engine)
     return None
 
 
 async def find_volume_problems(
-    context: Context, mounts: Iterable[Mount], env: TaskEnvironment
+    place: Place, mounts: Iterable[Mount], env: TaskEnvironment
 ) -> tuple[list[str], list[str]]:
     """Return an error for each volume that must exist but is missing, and warnings about changed driver options."""
-    return await ask_engine(context, partial(_compare_volumes, mounts, env)) or ([], [])
+    return await ask_engine(place, partial(_compare_volumes, mounts, env)) or ([], [])
 
 
 async def _compare_volumes(

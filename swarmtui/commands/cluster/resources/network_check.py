@@ -8,8 +8,9 @@ import attrs
 
 from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.cluster.resources.cluster_networks import cluster_networks
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import network_name
 from swarmtui.objects.manifest import Manifest
@@ -33,10 +34,10 @@ async def with_cluster_networks(
         return services
     manifest = context.cluster.manifest
     replacements = {}
-    for network in await cluster_networks(context, (await fetch(context, "service", consistent=True)).services):
+    for network in await cluster_networks(context.cluster, (await fetch(context, "service", consistent=True)).services):
         if network.name not in external_names or network.spec.external:
             continue
-        if await ask_engine(context, methodcaller("network", network.name)):
+        if await ask_engine(context.place, methodcaller("network", network.name)):
             cluster_network_name = network_name(network.spec, manifest, network.stack)
             if cluster_network_name != network.name:
                 context.out.show(
@@ -60,7 +61,7 @@ def _with_networks(service: ServiceSpec, replacements: Mapping[str, NetworkSpec]
 
 
 async def find_network_problem(
-    context: Context, services: Iterable[ServiceSpec], manifest: Manifest | None, stack: str = ""
+    place: Place, services: Iterable[ServiceSpec], manifest: Manifest | None, stack: str = ""
 ) -> str:
     """Return an error if the services cannot join their networks as they are declared, or else "".
 
@@ -81,7 +82,7 @@ async def find_network_problem(
     if not networks and not with_mac_address:
         return ""
     try:
-        async with contextlib.aclosing(Engine(find_engine(context.place.environment))) as engine:
+        async with contextlib.aclosing(Engine(find_engine(place.environment))) as engine:
             for network in networks.values():
                 await find_network(engine, network, manifest, stack)
             for name, attachments in with_mac_address.items():

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.workspace.selection.variables import unfilled_pipe_error
 from swarmtui.datadir.markers.given.private import PipedEnv, read_piped_env, save_piped_env

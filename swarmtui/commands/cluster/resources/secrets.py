@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.framework.output import Line, Note, Output
 from swarmtui.datadir.markers.given.withheld import record_withheld_names
 from swarmtui.datadir.markers.value_files import ValueFile, read_value_files, record_value_files
 from swarmtui.objects.file_labels import FILE_LABEL, is_from, outside_file_of
@@ -36,14 +36,15 @@ from swarmtui.objects.stacks import stack_of
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.secrets import ValueSource, secret_variables, sources_used_by
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.client.cluster import Cluster
 lazy from swarmtui.client.secrets import staging_operation
 
 if TYPE_CHECKING:
     from swarmtui.client.secrets import Values
 
 
-def value_store(context: Context, kind: str) -> Values[Secret] | Values[Config]:
-    return context.cluster.secrets if kind == SECRET else context.cluster.configs
+def value_store(cluster: Cluster, kind: str) -> Values[Secret] | Values[Config]:
+    return cluster.secrets if kind == SECRET else cluster.configs
 
 
 @contextmanager
@@ -91,7 +92,7 @@ async def roll_out_values(
     tables = await fetch(context, "service", "task", consistent=True)
     skipped = _services_to_leave(applied, tables.services, tables.tasks).union(rejected)
     for source in changed:
-        for service in await value_store(context, source.kind).roll_out(source.name, skip=skipped):
+        for service in await value_store(context.cluster, source.kind).roll_out(source.name, skip=skipped):
             context.out.show(Line(f"updated {service.name}"))
 
 
@@ -141,12 +142,12 @@ def recorded_sources(directory: Path, service: Service) -> dict[tuple[str, str],
     return sources
 
 
-def plan_value(context: Context, source: ValueSource, tables: TableSnapshot) -> Create | Update | None:
+def plan_value(cluster: Cluster, source: ValueSource, tables: TableSnapshot) -> Create | Update | None:
     """Return the write that stores the source's value, or None if that is stored. Raises CommandFailed and Refused."""
     with read_value(source) as value:
-        labels = _labels_to_store(context, source, value, tables)
+        labels = _labels_to_store(cluster, source, value, tables)
         newest = newest_by_name(tables.values).get((source.kind, source.name.lower()))
-        values = value_store(context, source.kind)
+        values = value_store(cluster, source.kind)
         return staging_operation(values, newest, source.name, value, labels, may_hold_variables=not source.file)
 
 
@@ -170,12 +171,12 @@ async def stage_source(context: Context, source: ValueSource) -> Secret | Config
     """Store the source's value, and return it if it is new. Raises CommandFailed."""
     tables = await fetch(context, source.kind, "service", consistent=True)
     with read_value(source) as value:
-        labels = _labels_to_store(context, source, value, tables)
-        return await value_store(context, source.kind).stage(source.name, value, labels=labels)
+        labels = _labels_to_store(context.cluster, source, value, tables)
+        return await value_store(context.cluster, source.kind).stage(source.name, value, labels=labels)
 
 
 def _labels_to_store(
-    context: Context, source: ValueSource, value: bytearray, tables: TableSnapshot
+    cluster: Cluster, source: ValueSource, value: bytearray, tables: TableSnapshot
 ) -> Mapping[str, str]:
     """Return the labels to store with the value: the source's, or those of the stored value's owner if that differs.
 
@@ -185,8 +186,8 @@ def _labels_to_store(
     if stored is None or _may_change(stack_of(source.labels), stored, tables.services):
         return source.labels
     owners = [service for service in tables.services if stack_of(service.spec.labels) == stack_of(stored.labels)]
-    if not any(_reads_same_file(context.cluster.directory, service, source) for service in owners):
-        require_same_value(context, stored, value)
+    if not any(_reads_same_file(cluster.directory, service, source) for service in owners):
+        require_same_value(cluster, stored, value)
     return stored.labels
 
 
@@ -217,11 +218,11 @@ def _may_change(stack: str, stored: Secret | Config, services: Iterable[Service]
     return not users or any(FILE_LABEL in spec.labels and not stack_of(spec.labels) for spec in users)
 
 
-def require_same_value(context: Context, stored: Secret | Config, value: bytes | bytearray) -> None:
+def require_same_value(cluster: Cluster, stored: Secret | Config, value: bytes | bytearray) -> None:
     """Raise CommandFailed unless a secret or config of another owner has this value. It may be used, not changed."""
     kind = stored.TABLE
     stack = stack_of(stored.labels)
-    if staging_operation(value_store(context, kind), stored, stored.name, value, stored.labels):
+    if staging_operation(value_store(cluster, kind), stored, stored.name, value, stored.labels):
         owner = f"stack {stack}" if stack else "no stack"
         raise CommandFailed(
             f"{kind} {stored.name} belongs to {owner} and has another value; "
@@ -234,9 +235,7 @@ def non_external_sources(services: Iterable[ServiceSpec], sources: Sequence[Valu
     return [source for source in sources_used_by(services, sources) if not source.external]
 
 
-def read_task_files(
-    context: Context, service: ServiceSpec, sources: Sequence[ValueSource]
-) -> list[tuple[TaskFile, bytes]]:
+def read_task_files(out: Output, service: ServiceSpec, sources: Sequence[ValueSource]) -> list[tuple[TaskFile, bytes]]:
     """Read the secrets and configs for `run` from their local sources, as the cluster sends them only to tasks."""
     local_sources = {(source.kind, source.name): source for source in sources if not source.external}
     files = []
@@ -246,7 +245,7 @@ def read_task_files(
                 files.append((file, bytes(value)))
         else:
             problem = f"{file.kind} {file.reference.name} is omitted because only tasks can read it"
-            context.out.show(Note(f"{problem}; run a command in a task with: swarmtui exec {service.name}"))
+            out.show(Note(f"{problem}; run a command in a task with: swarmtui exec {service.name}"))
     return files
 
 

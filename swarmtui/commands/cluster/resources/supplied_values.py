@@ -11,8 +11,9 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.cluster.resources.secrets import non_external_sources, read_value, recorded_sources
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.workspace.loading.project import read_cluster_project
 from swarmtui.commands.workspace.selection.project import select_files_of
 from swarmtui.objects.records import Service
@@ -37,20 +38,22 @@ def _read_sources(context: Context) -> list[ValueSource] | None:
     project = replace(context.place.project, profiles=(ALL_PROFILES,))
     context = attrs.evolve(context, place=attrs.evolve(context.place, project=project))
     with suppress(CommandFailed):
-        selection = select_files_of(context, context.cluster.directory)
+        selection = select_files_of(context.place, context.machine, context.cluster.directory)
         if selection.files:
-            file = read_cluster_project(context, selection, context.cluster.manifest, with_manual_jobs=True)
+            file = read_cluster_project(
+                context.place, context.machine, selection, context.cluster.manifest, with_manual_jobs=True
+            )
             return non_external_sources(file.services.values(), file.sources)
     return None
 
 
-def refuse_other_value(context: Context, source: ValueSource, value: bytes | bytearray) -> None:
+def refuse_other_value(place: Place, source: ValueSource, value: bytes | bytearray) -> None:
     """Raise CommandFailed unless the source has this value too."""
     with suppress(CommandFailed), read_value(source) as supplied:
         if supplied == value:
             return
     if source.file:
-        origin = os.path.relpath(source.file, context.place.working_directory)
+        origin = os.path.relpath(source.file, place.working_directory)
     else:
         origin = f"the variable {source.variable}" if source.variable else "its `content` in the project's file"
     command = f"stack deploy {stack}" if (stack := stack_of(source.labels)) else "up"

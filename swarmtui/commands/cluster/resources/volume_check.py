@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from pathlib import Path
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import MountType
@@ -12,7 +12,7 @@ lazy from swarmtui.commands.interactive.one_off import first_node_environment
 
 
 async def find_declared_volume_problems(
-    context: Context, services: Iterable[ServiceSpec], project: Path, manifest: Manifest | None
+    place: Place, services: Iterable[ServiceSpec], project: Path, manifest: Manifest | None
 ) -> tuple[list[str], list[str]]:
     """Return an error for each missing external volume, and warnings about changed driver options."""
     templates = (service.task_template for service in services if service.task_template.is_container)
@@ -22,5 +22,5 @@ async def find_declared_volume_problems(
     }
     if not mounts:
         return [], []
-    env = first_node_environment(project, manifest, context.place.environment)
-    return await find_volume_problems(context, mounts.values(), env)
+    env = first_node_environment(project, manifest, place.environment)
+    return await find_volume_problems(place, mounts.values(), env)

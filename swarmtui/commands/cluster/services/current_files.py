@@ -7,7 +7,7 @@ import attrs
 
 from swarmtui.client.secrets import reference_binder
 from swarmtui.commands.cluster.resources.secrets import recorded_sources, remember_files, stage_source
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Line
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import with_references

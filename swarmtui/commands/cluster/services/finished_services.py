@@ -1,6 +1,6 @@
 """Finds the finished services that a `start` or `restart` of all services must not run again."""
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
@@ -45,10 +45,10 @@ def services_to_skip(context: Context, view: TargetView) -> set[str]:
 def _active_services(context: Context) -> set[str]:
     """Return the services of the command's files and profiles, or none if the files cannot be read."""
     try:
-        selection = select_files_of(context, context.cluster.directory)
+        selection = select_files_of(context.place, context.machine, context.cluster.directory)
         if not selection.files:
             return set()
-        file = read_cluster_project(context, selection, context.cluster.manifest)
+        file = read_cluster_project(context.place, context.machine, selection, context.cluster.manifest)
     except CommandFailed:
         return set()
     return set(file.services)

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.commands.cluster.query.views import fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.objects.fixed_ports import fixed_target_port, has_one_task

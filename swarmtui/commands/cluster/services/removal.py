@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.cluster.waiting.stop_start import wait_until_stopped
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Line
 from swarmtui.objects.dependencies import starting_order
 from swarmtui.objects.operations import Remove, Transaction

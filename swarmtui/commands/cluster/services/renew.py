@@ -3,13 +3,13 @@
 from collections.abc import Callable
 
 from swarmtui.client.changes import change_service
-from swarmtui.commands.framework.command import Context
 from swarmtui.objects.records import Service
 from swarmtui.objects.renewal import Renewal
+lazy from swarmtui.client.cluster import Cluster
 
 
 async def change_and_renew(
-    context: Context,
+    cluster: Cluster,
     service: Service,
     change: Callable[[Service], Service],
     renewal: Renewal,
@@ -18,5 +18,5 @@ async def change_and_renew(
 ) -> Service:
     """Write `change` and the renewal in one transaction, and return the new record."""
     return await change_service(
-        context.cluster, service, lambda current: renewal.apply(change(current)), require_same_spec=require_same_spec
+        cluster, service, lambda current: renewal.apply(change(current)), require_same_spec=require_same_spec
     )

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from swarmtui.client.changes import change_spec as write_change
 from swarmtui.commands.cluster.query.targets import find_service
 from swarmtui.commands.cluster.query.views import fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.updates import with_spec

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from swarmtui.commands.cluster.query.targets import ServiceTarget, TaskTarget, current_tasks, resolve
 from swarmtui.commands.cluster.query.views import fetch_view
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.health.obstacles import unmet_services

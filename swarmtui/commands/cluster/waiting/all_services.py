@@ -8,7 +8,7 @@ import trio
 from swarmtui.client.errors import Refused
 from swarmtui.client.targets import Names, ServiceTarget, resolve
 from swarmtui.commands.cluster.query.views import fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.objects.dependencies import starting_order

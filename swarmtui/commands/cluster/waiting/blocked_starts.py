@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import trio
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.health.obstacles import diagnose_unmet, unmet_services

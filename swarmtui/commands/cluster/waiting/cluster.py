@@ -25,7 +25,7 @@ from swarmtui.commands.cluster.waiting.ports import PortFindings, PortWait
 from swarmtui.commands.cluster.waiting.startup import OFF, explain_lost_node, fail_if_cluster_stopped, is_retryable
 from swarmtui.commands.cluster.waiting.stop_start import start_lost_services
 from swarmtui.commands.cluster.waiting.up_progress import UpProgress, nodes_line, service_line, trouble_line
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import WAIT_TIMEOUT_S, UpOptions
 from swarmtui.commands.framework.output import Failure, Note, ProgressLine

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from swarmtui.commands.cluster.query.problems import LATE_HOST_S
 from swarmtui.commands.cluster.query.views import TableSnapshot, tables_from_records
 from swarmtui.commands.cluster.waiting.confirmed_tables import fetch_confirmed
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.health.polled_facts import polled_facts, with_troubles
 from swarmtui.health.problems import Problem, find_problems
 from swarmtui.health.status import ClusterStatus, with_counts
@@ -18,6 +18,7 @@ from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Records
+lazy from swarmtui.client.cluster import Cluster
 
 
 class ClusterPoll(Struct, frozen=True):
@@ -32,9 +33,8 @@ class ClusterPoll(Struct, frozen=True):
         return find_problems(replace(with_troubles(facts, failures), is_host_silent=host is None))
 
 
-async def poll_status(context: Context) -> tuple[ClusterStatus, Records | None, HostReport | None]:
+async def poll_status(cluster: Cluster) -> tuple[ClusterStatus, Records | None, HostReport | None]:
     """Poll the cluster, and give a host that is late a little more time."""
-    cluster = context.cluster
     status, records, host = await cluster.status_with_sources()
     with suppress(ExpectedError):
         host = host or await cluster.host.report(LATE_HOST_S)
@@ -42,7 +42,7 @@ async def poll_status(context: Context) -> tuple[ClusterStatus, Records | None, 
 
 
 async def poll_cluster(context: Context) -> tuple[ClusterPoll, HostReport | None]:
-    status, records, host = await poll_status(context)
+    status, records, host = await poll_status(context.cluster)
     return await complete_poll(context, status, records), host
 
 

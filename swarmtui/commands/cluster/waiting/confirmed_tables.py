@@ -8,7 +8,7 @@ import trio
 
 from swarmtui.client.confirmed_records import read_confirmed
 from swarmtui.commands.cluster.query.views import HOST_TIMEOUT_S, TableSnapshot, fetch, tables_from_records
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import NodePower

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.cluster.waiting.blocked_starts import BlockedStarts
 from swarmtui.commands.cluster.waiting.polling import STALL_TIMEOUT_S, Poller
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import WaitProgress
 from swarmtui.health.obstacles import diagnose_unmet, unmet_services

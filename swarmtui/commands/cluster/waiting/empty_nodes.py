@@ -14,11 +14,12 @@ import trio
 
 from swarmtui.commands.cluster.query.views import TableSnapshot
 from swarmtui.commands.cluster.waiting.polling import Poller
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.options.node import DRAIN_DETACH, DRAIN_TIMEOUT, DRAIN_TIMEOUT_S
-from swarmtui.commands.framework.output import Note, WaitProgress
+from swarmtui.commands.framework.output import Note, Output, WaitProgress
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.quantities import SECOND_NS
@@ -43,10 +44,10 @@ def asks_to_wait(arguments: Arguments) -> bool:
     return arguments.get(DRAIN_DETACH) is False
 
 
-def warn_of_unused_timeout(context: Context, arguments: Arguments) -> None:
+def warn_of_unused_timeout(out: Output, arguments: Arguments) -> None:
     """Call this if the drain does not wait. Someone who gives a timeout expects the node to be empty afterwards."""
     if arguments.get(DRAIN_TIMEOUT) is not None:
-        context.out.show(Note("--timeout has no effect, because this drain does not wait; to wait, use --detach=false"))
+        out.show(Note("--timeout has no effect, because this drain does not wait; to wait, use --detach=false"))
 
 
 class EmptyingNodes:
@@ -140,23 +141,23 @@ class EmptyingNodes:
         return f"is still {task.status.state.word.lower()} on {node_name}"
 
 
-def warn_of_down_nodes(context: Context, nodes: EmptyingNodes) -> None:
+def warn_of_down_nodes(out: Output, nodes: EmptyingNodes) -> None:
     for name in nodes.down_names:
-        context.out.show(Note(f"{name} is down, so it is not awaited; if it is only cut off, its tasks may still run"))
+        out.show(Note(f"{name} is down, so it is not awaited; if it is only cut off, its tasks may still run"))
 
 
 async def wait_until_empty(context: Context, nodes: EmptyingNodes, read: ReadTables, timeout_s: float) -> None:
     """Wait until the nodes are empty. Raises CommandFailed, with exit code 3 after `timeout_s` without progress."""
     context.interrupted = "the drain continues, and tasks may still run there; check with: swarmtui node ps"
     if nodes.title:
-        await _follow_stops(context, nodes, read, timeout_s)
+        await _follow_stops(context.out, nodes, read, timeout_s)
     for line in await _describe_replacements(nodes, read):
         context.out.show(Note(line))
     if nodes.title:
         context.out.show(Note(f"no tasks are left on {nodes.title}"))
 
 
-async def _follow_stops(context: Context, nodes: EmptyingNodes, read: ReadTables, timeout_s: float) -> None:
+async def _follow_stops(out: Output, nodes: EmptyingNodes, read: ReadTables, timeout_s: float) -> None:
     poller = Poller()
     async for _ in poller:
         tables = await read()
@@ -169,7 +170,7 @@ async def _follow_stops(context: Context, nodes: EmptyingNodes, read: ReadTables
         gives_up = poller.has_stalled(timeout_s)
         progress = nodes.progress(done=is_empty or gives_up)
         if progress.slots:
-            context.out.show(progress)
+            out.show(progress)
         if is_empty:
             return
         if gives_up:

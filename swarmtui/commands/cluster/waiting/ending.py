@@ -15,7 +15,7 @@ from swarmtui.commands.cluster.waiting.cluster_poll import ClusterPoll, poll_clu
 from swarmtui.commands.cluster.waiting.polling import Poller
 from swarmtui.commands.cluster.waiting.ports import PortFindings, PortWait, wait_until_started
 from swarmtui.commands.cluster.waiting.step_limit import outside_step_limit
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note, WaitProgress
 from swarmtui.health.headline import headline
 from swarmtui.health.notes import HealthNote, find_notes
@@ -102,7 +102,7 @@ class _Ending:
             self._show_awaited_port(ports)
         servers = starting_servers(poll.verdicts, host) if host and is_restart else []
         if known_servers := [server for server in servers if server.has_listened]:
-            await wait_until_started(self._context, known_servers)
+            await wait_until_started(self._context.cluster, known_servers)
             poll, host = await self._poll()
         notes = [note for note in find_notes(host, poll.time) if note.subject in self._names]
         problems = poll.list_problems(host)

@@ -6,7 +6,7 @@ from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.cluster.waiting.blocked_starts import BlockedStarts
 from swarmtui.commands.cluster.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.commands.cluster.waiting.steps import AwaitedSteps
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, WaitProgress
 from swarmtui.health.jobs import JobState, find_job_failure, judge_job, may_be_stalled

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import trio
 
 from swarmtui.client.health import OUTPUT_TIMEOUT_S, last_output
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.health.quoted_tasks import applied_task_ids
 from swarmtui.health.troubles import TroubleKind

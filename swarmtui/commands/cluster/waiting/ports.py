@@ -12,7 +12,7 @@ from msgspec import Struct
 
 from swarmtui.client.task_ports import find_closed_ports, is_sent_connections
 from swarmtui.commands.cluster.waiting.polling import Poller
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.health.ports.troubles import LISTEN_TIMEOUT_S, silent_port_trouble
 from swarmtui.health.problems import Problem
 from swarmtui.health.verdict import ServiceVerdict
@@ -21,6 +21,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.slots.crash_loops import EXITS_MIN
 from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.wire.host_calls import HostReport, SilentPort, TaskPorts
+lazy from swarmtui.client.cluster import Cluster
 
 WAIT_MAX_S = LISTEN_TIMEOUT_S + 2.0  # ends the wait even if new tasks or reloads keep coming
 
@@ -106,12 +107,12 @@ class PortWait:
         return is_sent_connections(task) and not (self._only_servers and ports.is_optional)
 
 
-async def wait_until_started(context: Context, tasks: Sequence[TaskPorts]) -> None:
+async def wait_until_started(cluster: Cluster, tasks: Sequence[TaskPorts]) -> None:
     """Wait until each of these tasks listens somewhere, has ended, or has had its time."""
     task_ids = {ports.task_id for ports in tasks}
     with trio.move_on_after(WAIT_MAX_S):
         async for _ in Poller():
-            host = await context.cluster.host.report()
+            host = await cluster.host.report()
             if not any(ports.is_starting for ports in host.task_ports or () if ports.task_id in task_ids):
                 return
 

@@ -19,7 +19,7 @@ from swarmtui.commands.cluster.waiting.ending import AwaitedService
 from swarmtui.commands.cluster.waiting.jobs import wait_for_job
 from swarmtui.commands.cluster.waiting.polling import STALL_TIMEOUT_S, STUCK_S, NewExits, Poller, ReadyTimer
 from swarmtui.commands.cluster.waiting.steps import AwaitedSteps
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, WaitProgress
 from swarmtui.health.convergence import Convergence

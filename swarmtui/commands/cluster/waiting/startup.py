@@ -13,14 +13,15 @@ from swarmtui.commands.cluster.query.quorum_advice import recovery_advice
 from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.cluster.waiting.polling import POLL_S, Poller
 from swarmtui.commands.cluster.waiting.up_progress import UpProgress
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.faults.fault_kinds import FaultKind, traits_of
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power
+lazy from swarmtui.client.cluster import Cluster
 
 FIRST_POLL_S = 0.01  # a single manager is the leader as soon as it listens
 STARTS_POLL_S = 1.0
@@ -104,7 +105,7 @@ class StartupWait:
                 leader = "no leader" if quorum.known else "leader unknown"
                 reachable = f"{quorum.reachable} of {quorum.voters} managers reachable"
                 self.reasons = [f"{leader}, {reachable}, {quorum.needed} needed"]
-                await _fail_if_quorum_impossible(self._context, status)
+                await _fail_if_quorum_impossible(self._context.cluster, status)
             fail_if_cluster_stopped(self._context)
             self._progress.show_cluster_starting("waiting for a leader")
 
@@ -191,20 +192,20 @@ def is_retryable(context: Context, error: ExpectedError) -> bool:
     return error.is_temporary and context.machine.is_running(context.cluster.directory)
 
 
-async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) -> None:
+async def _fail_if_quorum_impossible(cluster: Cluster, status: ClusterStatus) -> None:
     """Raise CommandFailed if no quorum can form, because too many managers refuse to start, exited or are paused.
 
     The quorum size is known only once a manager has reported the voters, because a refused manager may have been
     removed from the cluster. Until then, one manager that can run is enough to keep waiting.
     """
-    report = await context.cluster.host.report()
+    report = await cluster.host.report()
     managers = [node for node in report.nodes if node.role == "manager"]
     explanations = [_explain_node_off(node, report) for node in managers]
     problems = [text for text in explanations if text]
     can_run = len(managers) - len(problems)
     needed = status.quorum.needed if status.term else 1
     if managers and can_run < needed:
-        advice = await recovery_advice(context.cluster)  # preferred, as replacing a manager needs a quorum
+        advice = await recovery_advice(cluster)  # preferred, as replacing a manager needs a quorum
         raise CommandFailed(advice or "; ".join(problems))
 
 

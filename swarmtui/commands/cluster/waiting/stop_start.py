@@ -16,10 +16,10 @@ from swarmtui.commands.cluster.waiting.ending import AwaitedService
 from swarmtui.commands.cluster.waiting.polling import Poller
 from swarmtui.commands.cluster.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.commands.cluster.waiting.steps import AwaitedSteps
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.framework.output import Line, Note, Output
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import starting_order
@@ -32,6 +32,7 @@ from swarmtui.objects.stopping import time_to_stop_s
 from swarmtui.objects.updates import apply_start, current_update, without_hold
 from swarmtui.wire.host_calls import Power
 lazy from swarmtui.client import power
+lazy from swarmtui.client.cluster import Cluster
 
 STOP_MARGIN_S = 5.0  # added to the tasks' stop grace period
 REPORT_TIMEOUT_S = 5.0
@@ -49,7 +50,7 @@ async def warn_of_stranded_tasks(context: Context, service: Service) -> None:
     stranded_tasks = [task for task in tables.tasks if has_process(task) and task.node_id in down]
     if not stranded_tasks:
         return
-    live_nodes = await nodes_with_process(context)
+    live_nodes = await nodes_with_process(context.cluster)
     for task in stranded_tasks:
         if node := live_nodes.get(task.node_id):
             warning = (
@@ -59,9 +60,9 @@ async def warn_of_stranded_tasks(context: Context, service: Service) -> None:
             context.out.show(Note(warning))
 
 
-async def nodes_with_process(context: Context) -> dict[str, str]:
+async def nodes_with_process(cluster: Cluster) -> dict[str, str]:
     """Return the names, by ID, of the nodes that can still have tasks, even if the managers see them as down."""
-    report = await context.cluster.host.report(REPORT_TIMEOUT_S)
+    report = await cluster.host.report(REPORT_TIMEOUT_S)
     return {node.node_id: node.name for node in report.nodes if node.power in (Power.RUNNING, Power.PAUSED)}
 
 
@@ -145,10 +146,10 @@ async def start_lost_services(context: Context, verdicts: Iterable[ServiceVerdic
     return {service.name for service in lost}
 
 
-def report_stopped(context: Context, services: Iterable[Service]) -> None:
+def report_stopped(out: Output, services: Iterable[Service]) -> None:
     for service in services:
         if service.stopped:
-            context.out.show(Note(describe_stopped(service.name)))
+            out.show(Note(describe_stopped(service.name)))
 
 
 def describe_stopped(name: str) -> str:

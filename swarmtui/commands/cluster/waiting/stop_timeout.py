@@ -6,8 +6,8 @@ import trio
 
 from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.cluster.waiting.polling import Poller
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.context import Context
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.task_calls import SignalTask

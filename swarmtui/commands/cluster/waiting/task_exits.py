@@ -9,7 +9,7 @@ from swarmtui.commands.cluster.query.listings import task_display_name
 from swarmtui.commands.cluster.query.targets import has_process
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.cluster.waiting.polling import NewExits
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.causes import was_lost_in_restart

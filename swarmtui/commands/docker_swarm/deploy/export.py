@@ -2,7 +2,8 @@
 
 from swarmtui.commands.docker_swarm.deploy.translation import translate_project
 from swarmtui.commands.docker_swarm.deploy.unnamed_settings import refuse_unnamed_overrides
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.risk import ACCEPT_RISK, Hazard
 from swarmtui.commands.framework.output import Document, Note
@@ -12,9 +13,9 @@ from swarmtui.project.export.wider_access import UNSUPPORTED
 
 
 def show_docker_stack_file(context: Context, arguments: Arguments) -> None:
-    resolved = select_files(context, arguments)
-    refuse_unnamed_overrides(context, arguments, resolved)
-    converted = translate_project(context, arguments, resolved).file
+    resolved = select_files(context.place, context.machine, arguments)
+    refuse_unnamed_overrides(context.place, arguments, resolved)
+    converted = translate_project(context.place, arguments, resolved).file
     hazards = restriction_hazards(converted)
     if hazards and not arguments.get(ACCEPT_RISK):
         raise CommandFailed("\n".join(hazard.refusal for hazard in hazards))

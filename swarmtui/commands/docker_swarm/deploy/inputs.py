@@ -9,7 +9,7 @@ from swarmtui.commands.docker_swarm.deploy.images import (
     Registries,
 )
 from swarmtui.commands.docker_swarm.deploy.translation import Translated
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 
 
 @attrs.frozen(repr=False)  # it holds credentials

@@ -24,7 +24,8 @@ from swarmtui.commands.docker_swarm.deploy.send import (
 from swarmtui.commands.docker_swarm.deploy.stages import services_of
 from swarmtui.commands.docker_swarm.deploy.unchanged import describe_kept_pause
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, Reworded
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.docker_swarm.errors import SwarmError
@@ -57,7 +58,7 @@ async def deploy_in_stages(
             context.interrupted = _describe_early_end(_sent_services(prepared, index + 1), gate)
         else:
             gate = Gate()
-            context.interrupted = describe_continuation(context, prepared.plan.stack)
+            context.interrupted = describe_continuation(context.swarm, prepared.plan.stack)
         if gate.held or not arguments.get_flag("detach"):
             await watch.wait(stage.services, limit_s, migrations, set(released) - dependency_names, gate)
         elif prepared.paused:  # known without a wait
@@ -154,7 +155,7 @@ async def _check_images_unchanged(
     if arguments.get_text("resolve_image") == "never" or not part.tables["services"]:
         return
     registries = Registries(context.swarm, context.place.environment)
-    preview = await preview_services(context, arguments, part, prepared.values, registries)
+    preview = await preview_services(context.swarm, arguments, part, prepared.values, registries)
     for name, spec in preview.specs.items():
         image = spec["TaskTemplate"]["ContainerSpec"]["Image"]
         planned_image = prepared.preview.specs[name]["TaskTemplate"]["ContainerSpec"]["Image"]

@@ -63,7 +63,8 @@ from swarmtui.commands.docker_swarm.deploy.translation import Translated
 from swarmtui.commands.docker_swarm.deploy.unchanged import find_unchanged, is_new_release
 from swarmtui.commands.docker_swarm.deploy.volumes import DeployPins, check_volumes
 from swarmtui.commands.docker_swarm.paused_updates import describe_resumption, find_failed_updates, resumption_hazard
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.risk import ACCEPT_RISK
 from swarmtui.commands.framework.output import Failure, Note

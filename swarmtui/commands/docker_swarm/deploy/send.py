@@ -21,12 +21,14 @@ from swarmtui.commands.docker_swarm.deploy.secrets import (
 )
 from swarmtui.commands.docker_swarm.deploy.volumes import DeployPins
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
 from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
 from swarmtui.docker_swarm.relay import Precondition
 from swarmtui.project.export.cluster_toml import escape_dollars
+lazy from swarmtui.docker_swarm.client import DockerSwarm
 
 # These warnings of the docker command are hidden. We omit --detach on purpose, to support older clients, and
 # `check_images` has already reported image problems.
@@ -81,9 +83,9 @@ def warning_after_change(context: Context, warning: str) -> Iterator[None]:
             context.interrupted = warning
 
 
-def describe_continuation(context: Context, stack: str) -> str:
+def describe_continuation(swarm: DockerSwarm, stack: str) -> str:
     """Return what a Ctrl-C says once every service has been sent."""
-    return f"Docker continues the deploy; see: swarmtui --docker {context.swarm.name} stack ps {stack}"
+    return f"Docker continues the deploy; see: swarmtui --docker {swarm.name} stack ps {stack}"
 
 
 async def create_values(context: Context, arguments: Arguments, values: ValueChanges) -> None:
@@ -131,11 +133,11 @@ async def send_services(
 
 
 async def preview_services(
-    context: Context, arguments: Arguments, plan: DeployPlan, values: ValueChanges, registries: Registries
+    swarm: DockerSwarm, arguments: Arguments, plan: DeployPlan, values: ValueChanges, registries: Registries
 ) -> Preview:
     """Find out what `send_services` would post now."""
     words = _docker_arguments(plan, _resolve_option(arguments))
-    return await preview_deploy(context.swarm, plan, values.new, registries, words, _file_for_docker(plan))
+    return await preview_deploy(swarm, plan, values.new, registries, words, _file_for_docker(plan))
 
 
 def _file_for_docker(plan: DeployPlan) -> bytes:

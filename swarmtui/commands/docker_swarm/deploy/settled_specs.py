@@ -46,7 +46,7 @@ async def settle_specs(
     A pin is a constraint that keeps a service on the node with its data.
     """
     swarm = inputs.context.swarm
-    read_preview = partial(preview_services, inputs.context, arguments, plan, values, inputs.registries)
+    read_preview = partial(preview_services, inputs.context.swarm, arguments, plan, values, inputs.registries)
 
     # 1. The specs show which volumes need a pin. `add_pins` adds it to both the stack file and the preview.
     preview = await read_preview()

@@ -6,8 +6,9 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.options.risk import Hazard
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.workspace.loading.cluster_files import ProjectTexts, read_project_texts
 from swarmtui.commands.workspace.selection.links import entered_project
 from swarmtui.commands.workspace.selection.resolved import ResolvedProject
@@ -44,7 +45,7 @@ class Translated:
 
 
 def translate_project(
-    context: Context,
+    place: Place,
     arguments: Arguments,
     resolved: ResolvedProject,
     *,
@@ -55,12 +56,12 @@ def translate_project(
     paths = resolved.paths
     directory = paths[0].parent
     texts = read_project_texts(resolved)
-    typed_directory = _directory_as_typed(context, arguments)
+    typed_directory = _directory_as_typed(place, arguments)
     is_same_directory = Path(os.path.realpath(typed_directory)) == directory
     variables = texts.surroundings.environment
-    entered = entered_project(context, directory).name
-    stated = read_stated_name(texts.files, variables, context.place.project.name)
-    naming = _choose_naming(texts, context.place.project.name, entered)
+    entered = entered_project(place, directory).name
+    stated = read_stated_name(texts.files, variables, place.project.name)
+    naming = _choose_naming(texts, place.project.name, entered)
     # Each stack of a project needs its own value, or they would share the volumes that are named after the project.
     stack = arguments.if_declared("stack")
     provided_variables = {NAME_VARIABLE: compose_name(stack)} if stack and naming.variables else naming.variables
@@ -74,13 +75,13 @@ def translate_project(
             to_deploy=to_deploy,
             is_ordered=to_deploy and not arguments.if_declared("no_ordered"),
             skips_included_dot_envs=skips_included_dot_envs,
-            shell=Shell(context.place.environment, typed_directory if is_same_directory else str(directory)),
+            shell=Shell(place.environment, typed_directory if is_same_directory else str(directory)),
             naming=naming,
         )
     except InvalidClusterFile as error:
         raise texts.to_command_error(error) from None
     first_files = arguments.get_texts("compose_file")[:1]
-    if not is_same_directory and any(os.path.islink(context.place.working_directory / name) for name in first_files):
+    if not is_same_directory and any(os.path.islink(place.working_directory / name) for name in first_files):
         conversion = Conversion("", "directory", ConversionReason.LINKED_FILE, typed_directory, str(directory))
         converted = attrs.evolve(converted, conversions=(conversion, *converted.conversions))
     notes = (*texts.notes, *converted.notes)
@@ -102,10 +103,10 @@ def _choose_naming(texts: ProjectTexts, requested: str, directory: str) -> Namin
         return Naming()
 
 
-def _directory_as_typed(context: Context, arguments: Arguments) -> str:
+def _directory_as_typed(place: Place, arguments: Arguments) -> str:
     """Return the directory of the first file as it was typed, because Docker keeps symbolic links in bind mounts."""
-    start = context.place.working_directory
-    shell_directory = context.place.environment.get("PWD", "")
+    start = place.working_directory
+    shell_directory = place.environment.get("PWD", "")
     is_current = os.path.isabs(shell_directory) and os.path.realpath(shell_directory) == os.path.realpath(start)
     first_file = next(iter(arguments.get_texts("compose_file")), "")
     return os.path.normpath(os.path.join(shell_directory if is_current else start, os.path.dirname(first_file)))

@@ -20,9 +20,10 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.docker_swarm.deploy.translation import Translated, UnsetVariable, translate_project
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.risk import Hazard
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.workspace.selection.files import COMPOSE_FILE, OVERRIDE_FILES, SEPARATOR
 from swarmtui.commands.workspace.selection.resolved import ResolvedProject
 from swarmtui.commands.workspace.selection.stack_files import select_files
@@ -32,6 +33,7 @@ from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.file_text import is_yaml
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 VARIABLES_TRIED_MAX = 20  # each costs a translation; of more unset variables, all are named
 TRIAL_VALUE = "unset"
@@ -43,17 +45,17 @@ _Compare = Callable[[ResolvedProject], _Uses | None]
 """Returns None if that project gives the same deploy, and otherwise the `uses` of an `UnsetVariable`."""
 
 
-def read_deployed_project(context: Context, arguments: Arguments) -> Translated:
+def read_deployed_project(place: Place, machine: Machine, arguments: Arguments) -> Translated:
     """Translate the project for a deploy. Raises CommandFailed if it depends on a file that nobody has named."""
-    resolved = select_files(context, arguments)
-    project = translate_project(context, arguments, resolved, to_deploy=True)
+    resolved = select_files(place, machine, arguments)
+    project = translate_project(place, arguments, resolved, to_deploy=True)
     is_stack_named = bool(arguments.get_text("stack"))
     stack = "" if is_stack_named else _name_for_stack(project)
 
     def compare(other: ResolvedProject, skips_included_dot_envs: bool = False) -> _Uses | None:
         try:
             variant = translate_project(
-                context, arguments, other, to_deploy=True, skips_included_dot_envs=skips_included_dot_envs
+                place, arguments, other, to_deploy=True, skips_included_dot_envs=skips_included_dot_envs
             )
         except CommandFailed:
             return ()
@@ -65,8 +67,8 @@ def read_deployed_project(context: Context, arguments: Arguments) -> Translated:
     def differs(other: ResolvedProject, skips_included_dot_envs: bool = False) -> bool:
         return compare(other, skips_included_dot_envs) is not None
 
-    refuse_unnamed_overrides(context, arguments, resolved, stack)
-    _refuse_unnamed_dot_env(context, arguments, resolved, stack, differs)
+    refuse_unnamed_overrides(place, arguments, resolved, stack)
+    _refuse_unnamed_dot_env(place, machine, arguments, resolved, stack, differs)
     if project.file.included_dot_envs and differs(resolved, skips_included_dot_envs=True):
         raise CommandFailed(
             f"the deploy would take values from {', '.join(project.file.included_dot_envs)}, which nobody has named; "
@@ -94,12 +96,10 @@ def _compare_tables(tables: Mapping[str, Any], other: Mapping[str, Any]) -> _Use
     return tuple(uses) if patched == other else ()
 
 
-def refuse_unnamed_overrides(
-    context: Context, arguments: Arguments, resolved: ResolvedProject, stack: str = ""
-) -> None:
+def refuse_unnamed_overrides(place: Place, arguments: Arguments, resolved: ResolvedProject, stack: str = "") -> None:
     """Raise CommandFailed if a file would be merged that nobody has named. `stack` is added to the advised commands."""
     later_paths = resolved.paths[1:]
-    if names := _named_files(context, arguments):  # the name of a directory still brings its override file
+    if names := _named_files(place, arguments):  # the name of a directory still brings its override file
         base_names = set(map(os.path.basename, names))
         unnamed = [path for path in later_paths if path.name in OVERRIDE_FILES and path.name not in base_names]
     else:
@@ -108,14 +108,15 @@ def refuse_unnamed_overrides(
         return
     other_paths = [path for path in resolved.paths if path not in unnamed]
     raise _choice_error(
-        f"this would merge {', '.join(_relative(context, path) for path in unnamed)}",
-        without=_command_line(context, arguments, stack, files=other_paths),
-        with_it=_command_line(context, arguments, stack, files=resolved.paths),
+        f"this would merge {', '.join(_relative(place, path) for path in unnamed)}",
+        without=_command_line(place, arguments, stack, files=other_paths),
+        with_it=_command_line(place, arguments, stack, files=resolved.paths),
     )
 
 
 def _refuse_unnamed_dot_env(
-    context: Context,
+    place: Place,
+    machine: Machine,
     arguments: Arguments,
     resolved: ResolvedProject,
     stack: str,
@@ -125,18 +126,18 @@ def _refuse_unnamed_dot_env(
     first_path = resolved.paths[0]
     if env_files.variables_replacing_dot_env(is_compose=is_yaml(first_path.name)) is not None:
         return
-    found = None if _named_files(context, arguments) else Surroundings(context, ()).nearest_project()
+    found = None if _named_files(place, arguments) else Surroundings(place, machine, ()).nearest_project()
     listed_in = found.listed_in if found else None  # the directory whose `.env` has chosen the files
     has_values = bool(env_files.project_variables(first_path))
     if not listed_in and not (
         has_values and differs(replace(resolved, variables=replace(env_files, names=[os.devnull])))
     ):
         return
-    dot_env = _relative(context, (first_path.parent if has_values or not listed_in else listed_in) / ".env")
+    dot_env = _relative(place, (first_path.parent if has_values or not listed_in else listed_in) / ".env")
     raise _choice_error(
         f"the deploy would take values from {dot_env}",
-        without=_command_line(context, arguments, stack, env_file=os.devnull),
-        with_it=_command_line(context, arguments, stack, env_file=dot_env, files=resolved.paths if listed_in else ()),
+        without=_command_line(place, arguments, stack, env_file=os.devnull),
+        with_it=_command_line(place, arguments, stack, env_file=dot_env, files=resolved.paths if listed_in else ()),
         goal="name production's file with --env-file, or choose",
     )
 
@@ -180,10 +181,10 @@ def _with_trial_values(resolved: ResolvedProject, names: Iterable[str]) -> Resol
     return replace(resolved, variables=replace(resolved.variables, shell=shell))
 
 
-def _named_files(context: Context, arguments: Arguments) -> Sequence[str]:
-    shell = context.place.environment
+def _named_files(place: Place, arguments: Arguments) -> Sequence[str]:
+    shell = place.environment
     listed = (name.strip() for name in shell.get(COMPOSE_FILE, "").split(shell.get(SEPARATOR) or os.pathsep))
-    return arguments.get_texts("compose_file") or context.place.project.paths or list(filter(None, listed))
+    return arguments.get_texts("compose_file") or place.project.paths or list(filter(None, listed))
 
 
 def _name_for_stack(project: Translated) -> str:
@@ -202,7 +203,7 @@ def _choice_error(problem: str, *, without: str, with_it: str, goal: str = "choo
 
 
 def _command_line(
-    context: Context, arguments: Arguments, stack: str, *, files: Sequence[Path] = (), env_file: str = ""
+    place: Place, arguments: Arguments, stack: str, *, files: Sequence[Path] = (), env_file: str = ""
 ) -> str:
     """Repeat the user's command with these `files` in place of its own, an `env_file`, and the name of the `stack`."""
     words = ["swarmtui", *arguments.global_words]
@@ -210,7 +211,7 @@ def _command_line(
         words += ["--env-file", env_file]
     words += ["stack", "deploy" if "stack" in arguments.values else "config"]
     for path in files:
-        words += ["-c", _relative(context, path)]
+        words += ["-c", _relative(place, path)]
     words += _without_files(arguments.words) if files else arguments.words
     if stack:
         words.append(stack)
@@ -222,5 +223,5 @@ def _without_files(words: Sequence[str]) -> list[str]:
     return [word for previous, word in pairs if previous not in FILE_FLAGS and not word.startswith(FILE_FLAGS)]
 
 
-def _relative(context: Context, path: Path) -> str:
-    return os.path.relpath(path, context.place.working_directory.resolve())
+def _relative(place: Place, path: Path) -> str:
+    return os.path.relpath(path, place.working_directory.resolve())

@@ -17,7 +17,7 @@ from swarmtui.commands.docker_swarm.volumes.writing import (
     write_labels,
     write_pins,
 )
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.replacement import Replacement
 from swarmtui.objects.specs import ServiceSpec, replicas_of

@@ -14,7 +14,8 @@ from swarmtui.commands.docker_swarm.run.place import RunPlace, choose_place
 from swarmtui.commands.docker_swarm.run.service import OneOffService
 from swarmtui.commands.docker_swarm.run.spec import one_off_spec, with_buffered_log
 from swarmtui.commands.docker_swarm.run.standard_input import has_unread_input
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.signals import raising_on_signal

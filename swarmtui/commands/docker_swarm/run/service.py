@@ -10,7 +10,7 @@ import trio
 from swarmtui.commands.docker_swarm.run.ending import raise_if_not_started
 from swarmtui.commands.docker_swarm.run.output import LogIncomplete, OutputCopier
 from swarmtui.commands.docker_swarm.waiting import retry_through_outages
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.docker_swarm.client import filters

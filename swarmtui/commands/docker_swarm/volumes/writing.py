@@ -11,7 +11,7 @@ from typing import Any
 from swarmtui.commands.docker_swarm.patching import write_change
 from swarmtui.commands.docker_swarm.paused_updates import find_failed_updates
 from swarmtui.commands.docker_swarm.volumes.pins import PinPlan
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.docker_swarm.changes import begin_change
 from swarmtui.docker_swarm.client import DockerSwarm

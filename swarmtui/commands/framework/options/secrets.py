@@ -4,7 +4,8 @@ from collections.abc import Callable
 
 import attrs
 
-from swarmtui.commands.framework.command import Arguments, Completes, Context, Parameter, option
+from swarmtui.commands.framework.command import Arguments, Completes, Parameter, option
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.objects.secret_references import CONFIG, KINDS, SECRET, reference_errors
 from swarmtui.objects.specs import ContainerSpec, FileReference, ServiceSpec

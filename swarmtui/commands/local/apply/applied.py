@@ -7,9 +7,10 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.apply.file_specs import file_digest
 from swarmtui.commands.local.apply.readings import files_of_directory, read_again
 from swarmtui.commands.workspace.loading.file_rules import absolute_paths
@@ -50,12 +51,12 @@ def _new_reading(
     """A later shell may lack the variables of secrets, so the files are compared with a stand-in for each of them."""
     shell = context.place.environment
     reading = _describe_reading(source.resolved, base, options)
-    reading = attrs.evolve(reading, follows_directory=_follows_directory(context, reading, base))
+    reading = attrs.evolve(reading, follows_directory=_follows_directory(context.place, reading, base))
     file = source.file_as_read
     if secret_names := withheld_names(context.cluster.directory).intersection(shell):
         with suppress(CommandFailed):  # the stand-in is invalid where the files use it, so they need the real value
             with_stand_ins = attrs.evolve(reading, secret_variables=tuple(sorted(secret_names)))
-            file = read_again(context, with_stand_ins, source.paths, shell)
+            file = read_again(context.cluster, with_stand_ins, source.paths, shell)
             reading = with_stand_ins
     services = {}
     for spec in accepted:
@@ -63,9 +64,9 @@ def _new_reading(
     return attrs.evolve(reading, services=services)
 
 
-def _follows_directory(context: Context, reading: Reading, base: Path) -> bool:
+def _follows_directory(place: Place, reading: Reading, base: Path) -> bool:
     """Whether the command had no -f, and read the Compose files that the directory gives without the shell."""
-    if context.place.project.files or not is_yaml(reading.files[0]):
+    if place.project.files or not is_yaml(reading.files[0]):
         return False
     with suppress(CommandFailed):
         return files_of_directory(reading, base) == absolute_paths(base, reading.files)

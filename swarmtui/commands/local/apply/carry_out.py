@@ -15,8 +15,8 @@ from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.cluster.resources.secrets import remember_files, roll_out_values
 from swarmtui.commands.cluster.services.removal import remove_in_order, remove_services
 from swarmtui.commands.cluster.waiting.stop_start import release_held_services, stops_in_time, wait_until_stopped
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.local.apply.dropped_mounts import with_dropped_mounts
@@ -179,7 +179,9 @@ class _Writer:
             return
         tables = await fetch(context, "service", "task", consistent=True)
         selected = [service for service in tables.services if service.name in self._request.file.services]
-        self.restart_reasons = find_outdated_processes(context, selected, tables.tasks, context.place.environment)
+        self.restart_reasons = find_outdated_processes(
+            context.cluster, selected, tables.tasks, context.place.environment
+        )
         if self.restart_reasons:
             raise _PlanAgain
 

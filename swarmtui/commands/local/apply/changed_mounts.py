@@ -12,7 +12,7 @@ from swarmtui.agent.task.mounted_sources import MountedSources, Source, read_mou
 from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.commands.cluster.query.targets import has_process
 from swarmtui.commands.cluster.query.views import TableSnapshot
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.datadir.layout import Layout
 from swarmtui.engine.database_signs import is_database_file
 from swarmtui.engine.edit_signs import Change, ChangedFile, judge_change
@@ -21,6 +21,7 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.lifecycle import creation_order, is_runnable
 from swarmtui.objects.specs import Mount, TaskSpec
 from swarmtui.objects.states import MountType, TaskState
+lazy from swarmtui.client.cluster import Cluster
 
 
 class ChangedMount(Struct, frozen=True):
@@ -39,7 +40,7 @@ def find_changed_mounts(context: Context, services: Iterable[Service], tables: T
     service_ids = {service.id for service in services if not service.is_job}
     containers = (task for task in tables.tasks if task.service_id in service_ids and task.spec.is_container)
     changed = []
-    for task, mounted in _last_starts(context, containers):
+    for task, mounted in _last_starts(context.cluster, containers):
         for path, source in read_sources(mounted.by_path, task.id).by_path.items():
             if mount := _compare(context, task, tables, path, mounted.by_path[path], source):
                 changed.append(mount)
@@ -65,14 +66,14 @@ def _compare(
         return None
     if new.inode != old.inode:
         return ChangedMount(task.service_name, name, is_replaced=True)
-    file = _describe_file(context, task, tables, Path(os.path.realpath(path)))
+    file = _describe_file(context.cluster, task, tables, Path(os.path.realpath(path)))
     return ChangedMount(task.service_name, name, judge_change(file))
 
 
-def _describe_file(context: Context, task: Task, tables: TableSnapshot, path: Path) -> ChangedFile:
-    single_mounts = [mount for mount in _bind_mounts(task.spec) if _real_path(context, mount.source) == path]
+def _describe_file(cluster: Cluster, task: Task, tables: TableSnapshot, path: Path) -> ChangedFile:
+    single_mounts = [mount for mount in _bind_mounts(task.spec) if _real_path(cluster, mount.source) == path]
     is_named_from_project = any(not mount.source.startswith(("/", "~")) for mount in single_mounts)
-    is_in_project = is_named_from_project or path.is_relative_to(_real_path(context, "."))
+    is_in_project = is_named_from_project or path.is_relative_to(_real_path(cluster, "."))
     templates = (service.spec.task_template for service in tables.services)
     return ChangedFile(
         paths=[str(path), *(mount.target for mount in single_mounts)],
@@ -80,24 +81,24 @@ def _describe_file(context: Context, task: Task, tables: TableSnapshot, path: Pa
         is_of_project=bool(single_mounts) and is_in_project,
         is_database=is_database_file(path.parent, path.name),
         is_writable=any(not mount.read_only for mount in single_mounts),
-        has_writer=any(_can_write(context, template, path) for template in templates),
+        has_writer=any(_can_write(cluster, template, path) for template in templates),
         has_changed_since_ready=_has_changed_since_ready(task, path),
     )
 
 
-def _can_write(context: Context, spec: TaskSpec, path: Path) -> bool:
+def _can_write(cluster: Cluster, spec: TaskSpec, path: Path) -> bool:
     if not spec.is_container:
         return True
     writable = (mount for mount in _bind_mounts(spec) if not mount.read_only)
-    return any(path.is_relative_to(_real_path(context, mount.source)) for mount in writable)
+    return any(path.is_relative_to(_real_path(cluster, mount.source)) for mount in writable)
 
 
 def _bind_mounts(spec: TaskSpec) -> list[Mount]:
     return [mount for mount in spec.container_spec.mounts if mount.type is MountType.BIND]
 
 
-def _real_path(context: Context, stored: str) -> Path:
-    return Path(os.path.realpath(resolve_path(stored, context.cluster.directory, context.cluster.manifest)))
+def _real_path(cluster: Cluster, stored: str) -> Path:
+    return Path(os.path.realpath(resolve_path(stored, cluster.directory, cluster.manifest)))
 
 
 def _has_changed_since_ready(task: Task, path: Path) -> bool:
@@ -111,10 +112,10 @@ def _has_changed_since_ready(task: Task, path: Path) -> bool:
     return False
 
 
-def _last_starts(context: Context, tasks: Iterable[Task]) -> Iterator[tuple[Task, MountedSources]]:
+def _last_starts(cluster: Cluster, tasks: Iterable[Task]) -> Iterator[tuple[Task, MountedSources]]:
     """Yield the newest task of each slot whose container has started, and what it has mounted."""
-    layout = Layout(context.cluster.directory)
-    node_names = {node.id: node.name for node in context.cluster.manifest.nodes}
+    layout = Layout(cluster.directory)
+    node_names = {node.id: node.name for node in cluster.manifest.nodes}
     found_slots = set()
     for task in sorted(tasks, key=creation_order, reverse=True):
         if task.name in found_slots or task.node_id not in node_names:

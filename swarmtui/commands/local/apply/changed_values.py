@@ -4,7 +4,7 @@ import os
 from collections.abc import Collection
 
 from swarmtui.commands.cluster.resources.secrets import non_external_sources, plan_value
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.local.apply.facts import read_snapshot
 from swarmtui.commands.local.apply.readings import STAND_IN, live_variables
 from swarmtui.datadir.markers.given.record import Reading
@@ -21,7 +21,7 @@ async def find_changed_values(
     if not sources:
         return []
     tables = await read_snapshot(context, file)
-    return [f"{source.kind} {source.name}" for source in sources if plan_value(context, source, tables)]
+    return [f"{source.kind} {source.name}" for source in sources if plan_value(context.cluster, source, tables)]
 
 
 def _can_compare(context: Context, reading: Reading, source: ValueSource) -> bool:
@@ -30,6 +30,6 @@ def _can_compare(context: Context, reading: Reading, source: ValueSource) -> boo
         return os.path.isfile(source.file)  # a pipe cannot be read again
     if source.content is None:
         return False
-    is_from_shell = source.variable in live_variables(context, context.cluster.directory)
+    is_from_shell = source.variable in live_variables(context.place, context.cluster.directory)
     includes_secret_variable = bool(reading.secret_variables) and STAND_IN in source.content
     return not is_from_shell and not includes_secret_variable

@@ -7,7 +7,8 @@ from swarmtui.agent.containers.shared_directories import is_shared_directory, re
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.volumes import volume_variable, writable_volumes
 from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.interactive.one_off import first_node_environment
 from swarmtui.commands.local.apply.inputs import SecondWriter
 from swarmtui.commands.local.apply.possible_writers import newly_common
@@ -57,12 +58,12 @@ async def _common_to_containers(
         mount = new_mounts[place]
         writers = [(old.container_spec.image, old_mounts[place].target), (new.container_spec.image, mount.target)]
         kind = "directory" if isinstance(place, Path) else "volume"
-        is_database = await _holds_database(context, env, mount, writers)
+        is_database = await _holds_database(context.place, env, mount, writers)
         second_writers.append(SecondWriter(service.name, kind, mount.source, is_database))
     return second_writers
 
 
-async def _holds_database(context: Context, env: TaskEnvironment, mount: Mount, writers: list[tuple[str, str]]) -> bool:
+async def _holds_database(place: Place, env: TaskEnvironment, mount: Mount, writers: list[tuple[str, str]]) -> bool:
     """Whether the mount seems to hold a database. `writers` has the image and the mount's target of each container.
 
     The engine is asked about the images and the volume's files only if the targets and the directory show no sign.
@@ -78,7 +79,7 @@ async def _holds_database(context: Context, env: TaskEnvironment, mount: Mount, 
         volume = await find_volume(engine, mount, env.manifest)
         return find_database_sign(points, await find_volume_files(engine, volume.name))
 
-    return bool(await ask_engine(context, find_sign_in_engine))
+    return bool(await ask_engine(place, find_sign_in_engine))
 
 
 def _process_volumes(spec: TaskSpec | None) -> dict[str, str]:

@@ -8,16 +8,16 @@ from functools import partial
 import psutil
 
 from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.engine.api import Engine
 from swarmtui.engine.database_signs import MountPoint, find_database_sign, marks_database_directory
 from swarmtui.objects.records import Task
 from swarmtui.util.threads import run_in_thread
 
 
-async def may_be_database(context: Context, task: Task) -> bool:
+async def may_be_database(place: Place, task: Task) -> bool:
     if task.spec.is_container:
-        return await ask_engine(context, partial(_mounts_database, task.status.container_id)) is not False
+        return await ask_engine(place, partial(_mounts_database, task.status.container_id)) is not False
     if any(not mount.read_only for mount in task.spec.container_spec.mounts):  # a process has only named volumes
         return True
     return await run_in_thread(_works_in_database, task.status.pid)

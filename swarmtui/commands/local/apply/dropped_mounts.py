@@ -11,7 +11,7 @@ from typing import Any
 import attrs
 from msgspec import Struct
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.apply.inputs import ApplyRequest, Verb
 from swarmtui.engine.anonymous_volumes import has_anonymous_volume
@@ -52,7 +52,7 @@ async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: I
     """Return the file with the dropped mounts that its services keep, and report them."""
     dropped_mounts = find_dropped_mounts(request, stored)
     image_names = {spec.image for dropped in dropped_mounts for spec in (dropped.old_spec, dropped.new_spec)}
-    images = {name: await ask_engine(context, methodcaller("image", name)) for name in image_names}
+    images = {name: await ask_engine(context.place, methodcaller("image", name)) for name in image_names}
     file, notes = keep_dropped_mounts(request, dropped_mounts, images)
     for note in notes:
         context.out.show(Note(note))

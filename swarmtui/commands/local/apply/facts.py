@@ -15,7 +15,7 @@ from swarmtui.commands.cluster.resources.secrets import (
     plan_value,
 )
 from swarmtui.commands.cluster.services.port_ranges import plan_ports
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.local.apply.changed_mounts import find_changed_mounts, mounts_to_apply
 from swarmtui.commands.local.apply.inputs import ApplyFacts, ApplyRequest, NewValue, Verb
 from swarmtui.commands.local.apply.orphan_writers import find_orphan_writers
@@ -52,7 +52,7 @@ async def read_facts(context: Context, request: ApplyRequest, tables: TableSnaps
     orphan_data, old_tasks = await find_orphan_writers(context, file, request.stack, tables)
     facts = replace(facts, orphan_data=orphan_data, old_tasks=old_tasks)
     if not request.stack:
-        facts = replace(facts, orphan_ports=await find_orphan_ports(context, file, tables.services))
+        facts = replace(facts, orphan_ports=await find_orphan_ports(context.machine, file, tables.services))
     selected = [service for service in tables.services if service.name in file.services]
     if request.verb is not Verb.DEPLOY and not request.is_restore:
         facts = replace(facts, newer_images=await _find_newer_images(context, selected))
@@ -92,7 +92,7 @@ async def _with_held_ports(context: Context, request: ApplyRequest, facts: Apply
     if dependencies and request.was_running:  # otherwise `up` has looked for other clusters before it started this one
         facts = replace(
             facts,
-            taken_by_clusters=await find_taken_by_clusters(context, dependencies, context.cluster.directory),
+            taken_by_clusters=await find_taken_by_clusters(context.machine, dependencies, context.cluster.directory),
             running_processes=_running_processes(facts.tables),
         )
     needed_names = _names_with_ports_to_probe(facts)
@@ -129,7 +129,7 @@ def _with_values(context: Context, file: ClusterFile, facts: ApplyFacts) -> Appl
     new_values = []
     for source in sources:
         with collect_rejection(errors):
-            operation = plan_value(context, source, facts.tables)
+            operation = plan_value(context.cluster, source, facts.tables)
             seals = plan_older_seals(source, facts.tables, operation)
             new_values += [NewValue(source, seal, is_older=True) for seal in seals]
             if operation:

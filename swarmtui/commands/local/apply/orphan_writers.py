@@ -7,7 +7,7 @@ from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.cluster.resources.data_rules import shared_volumes_of
 from swarmtui.commands.cluster.waiting.polling import POLL_S
 from swarmtui.commands.cluster.waiting.stop_start import STOP_MARGIN_S, nodes_with_process
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.local.apply.inputs import OldTask, OrphanData, SecondWriter
 from swarmtui.commands.local.apply.possible_writers import may_write, old_tasks_to_check, orphans_to_check
 from swarmtui.datadir.layout import Layout
@@ -47,7 +47,7 @@ async def _node_that_runs(context: Context, task: Task, wait_s: float) -> str:
     `up` may have just started a node that was down, which needs a moment to end its old tasks.
     """
     deadline = trio.current_time() + wait_s
-    while node := (await nodes_with_process(context)).get(task.node_id):
+    while node := (await nodes_with_process(context.cluster)).get(task.node_id):
         saved = TaskDirectory(Layout(context.cluster.directory).node(node).tasks, task.id).load_status()
         if saved is not None and saved.state.is_terminal:
             break

@@ -9,28 +9,28 @@ from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.inheritance import InheritanceRecord, changed_names, read_record
 from swarmtui.agent.task.programs import find_changed_programs
 from swarmtui.client.targets import has_process
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.lifecycle import is_runnable
+lazy from swarmtui.client.cluster import Cluster
 
 NAMES_SHOWN_MAX = 5
 
 
 def find_outdated_processes(
-    context: Context, services: Iterable[Service], tasks: Iterable[Task], shell: Mapping[str, str]
+    cluster: Cluster, services: Iterable[Service], tasks: Iterable[Task], shell: Mapping[str, str]
 ) -> dict[str, str]:
     """Return why each service's processes are outdated, by its name. A reason names variables, but no values.
 
     A job's run is left to end. A task that has yet to start reads its variables again before it does.
     """
-    manifest = context.cluster.manifest
-    layout = Layout(context.cluster.directory)
+    manifest = cluster.manifest
+    layout = Layout(cluster.directory)
     nodes = {node.id: node for node in manifest.nodes}
     by_id = {service.id: service for service in services if not service.is_job}
     reasons: dict[str, str] = {}
-    for task, old in read_running_processes(context, tasks):
+    for task, old in read_running_processes(cluster, tasks):
         if task.service_id not in by_id or task.service_name in reasons:
             continue
         node = nodes[task.node_id]
@@ -44,10 +44,10 @@ def find_outdated_processes(
     return reasons
 
 
-def read_running_processes(context: Context, tasks: Iterable[Task]) -> Iterator[tuple[Task, InheritanceRecord]]:
+def read_running_processes(cluster: Cluster, tasks: Iterable[Task]) -> Iterator[tuple[Task, InheritanceRecord]]:
     """Yield those of the tasks that run as processes on this machine, each with what it has inherited."""
-    layout = Layout(context.cluster.directory)
-    node_names = {node.id: node.name for node in context.cluster.manifest.nodes}
+    layout = Layout(cluster.directory)
+    node_names = {node.id: node.name for node in cluster.manifest.nodes}
     for task in tasks:
         if task.spec.is_container or task.node_id not in node_names or not (has_process(task) and is_runnable(task)):
             continue

@@ -9,7 +9,7 @@ from functools import partial
 
 import attrs
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.local.apply.file_specs import merge_with_file
 from swarmtui.engine.labels import CLUSTER, SERVICE, SETTINGS
 from swarmtui.objects.records import Service
@@ -30,7 +30,7 @@ async def find_services_to_keep(
     if not changed:
         return []
     cluster_id = context.machine.manifest(context.cluster.directory).id
-    names = await ask_engine(context, partial(_names_with_containers, cluster_id))
+    names = await ask_engine(context.place, partial(_names_with_containers, cluster_id))
     return [service for service in changed if names is None or service.name in names]
 
 

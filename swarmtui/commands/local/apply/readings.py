@@ -3,7 +3,8 @@
 from collections.abc import Mapping
 from pathlib import Path
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.workspace.loading.cluster_files import Choice, read_project_files
 from swarmtui.commands.workspace.loading.file_rules import absolute_paths
 from swarmtui.commands.workspace.selection.files import find_project_files, with_override
@@ -13,26 +14,27 @@ from swarmtui.commands.workspace.selection.variables import EnvFiles
 from swarmtui.datadir.host_info import host_environment
 from swarmtui.datadir.markers.given.record import Reading
 from swarmtui.project.cluster_file import ClusterFile
+lazy from swarmtui.client.cluster import Cluster
 
 STAND_IN = "swarmtui-withheld-value"  # for the value of a withheld variable
 
 
-def read_again(context: Context, reading: Reading, files: tuple[Path, ...], shell: Mapping[str, str]) -> ClusterFile:
+def read_again(cluster: Cluster, reading: Reading, files: tuple[Path, ...], shell: Mapping[str, str]) -> ClusterFile:
     """Read these files with the options of the reading. Raises CommandFailed."""
-    base = context.cluster.directory.parent
+    base = cluster.directory.parent
     shell = {**shell, **dict.fromkeys(reading.secret_variables, STAND_IN)}
     variables = EnvFiles(reading.env_files, base, shell, absolute_paths(base, reading.outer_directories))
     project = ResolvedProject(
         files, variables, reading.profiles, name=reading.project_name, entered=Path(reading.entered)
     )
     choice = Choice(services=reading.named_services, no_deps=reading.no_deps, may_be_empty=True)
-    manifest = context.cluster.manifest
+    manifest = cluster.manifest
     return read_project_files(project, choice, manifest.name, existing=manifest)
 
 
-def live_variables(context: Context, directory: Path) -> dict[str, str]:
+def live_variables(place: Place, directory: Path) -> dict[str, str]:
     """Return the variables of this command's shell, and else those with which the host was started."""
-    return {**host_environment(directory), **context.place.environment}
+    return {**host_environment(directory), **place.environment}
 
 
 def current_files(context: Context, reading: Reading) -> tuple[Path, ...]:
@@ -41,7 +43,9 @@ def current_files(context: Context, reading: Reading) -> tuple[Path, ...]:
     files = absolute_paths(directory.parent, reading.files)
     if not reading.follows_directory:  # the command has named its files
         return files
-    if files == select_files_of(context, directory).defaults:  # a plain command would still read the same ones
+    if (
+        files == select_files_of(context.place, context.machine, directory).defaults
+    ):  # a plain command would still read the same ones
         return files
     # Either the directory has changed, or this shell has another COMPOSE_FILE. Looking without the shell tells which.
     found = files_of_directory(reading, directory.parent)

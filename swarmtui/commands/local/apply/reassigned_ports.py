@@ -5,7 +5,6 @@ from collections.abc import Collection, Mapping
 import attrs
 from msgspec import Struct
 
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.local.apply.file_specs import find_orphans
 from swarmtui.commands.local.apply.inputs import OrphanPort
 from swarmtui.objects.addresses import slot_ports
@@ -13,6 +12,7 @@ from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 Port = tuple[int, str]  # number and protocol
 
@@ -52,14 +52,14 @@ def find_reassigned_ports(
     return reassigned
 
 
-async def find_orphan_ports(context: Context, file: ClusterFile, services: Collection[Service]) -> list[OrphanPort]:
+async def find_orphan_ports(machine: Machine, file: ClusterFile, services: Collection[Service]) -> list[OrphanPort]:
     """Return the ports on which an orphan listens and which a service of the file would get.
 
     Deleting a Procfile's line renumbers those below it. That harms only programs that use their `PORT`.
     """
     takers = {port: name for name, spec in file.services.items() for port in slot_ports(spec)}
     ports = {service.name: slot_ports(service.spec) for service in services if not service.stopped}
-    is_open = context.machine.is_port_open
+    is_open = machine.is_port_open
     orphan_ports = []
     for orphan in find_orphans(services, file):
         for port in ports.get(orphan.name, ()):

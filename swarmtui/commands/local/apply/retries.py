@@ -13,7 +13,7 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.datadir.markers.failed_tasks import read_failed_tasks, write_failed_tasks
 from swarmtui.health.ports.closed import closed_port_trouble
 from swarmtui.health.time_limits import stated_time_s
@@ -51,7 +51,7 @@ async def find_retries(context: Context, names: Collection[str], tables: TableSn
     retried = set()
     for task in tasks:
         has_time = seconds_in_state(task, context.wall()) < stated_time_s(task)
-        if is_down(task, tables.services, host) and not has_time and not await may_be_database(context, task):
+        if is_down(task, tables.services, host) and not has_time and not await may_be_database(context.place, task):
             retried.add(task.service_name)
     return retried
 

@@ -8,8 +8,9 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.apply.changed_mounts import find_changed_mounts, mounts_to_apply
 from swarmtui.commands.local.apply.changed_values import find_changed_values
 from swarmtui.commands.local.apply.differences import (
@@ -29,6 +30,8 @@ from swarmtui.datadir.markers.given.file import read_readings
 from swarmtui.datadir.markers.given.withheld import withheld_names
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Service
+lazy from swarmtui.client.cluster import Cluster
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 
 async def find_unapplied(context: Context, names: Collection[str]) -> str:
@@ -36,11 +39,12 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
     directory = context.cluster.directory
     tables = await fetch(context, "service", "task")
     judged = {service.name: service for service in tables.services if _is_judged(service, names)}
-    shell = _shell_with_secrets(context, directory)
+    shell = _shell_with_secrets(context.place, context.machine, directory)
     readings = read_readings(directory)
     comparison = Comparison(
         judged=judged,
-        outdated=_outdated_processes(context, judged, tables, shell) | _outdated_containers(context, judged, tables),
+        outdated=_outdated_processes(context.cluster, judged, tables, shell)
+        | _outdated_containers(context, judged, tables),
         applied_names={*reading.services for reading in readings},
         counts_new_services=not names,
     )
@@ -51,7 +55,7 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
             continue
         try:
             files = current_files(context, reading)
-            file = read_again(context, reading, files, shell)
+            file = read_again(context.cluster, reading, files, shell)
         except CommandFailed as error:
             return f"the project's files are not applied: {error}"
         changed_values = await find_changed_values(context, reading, file, judged_names)
@@ -64,7 +68,7 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
 
 def _plain_up_reads(context: Context, files: tuple[Path, ...]) -> bool:
     """Whether an `up` without -f would read these files, and not be refused for differing from the cluster's."""
-    selection = select_files_of(context, context.cluster.directory)
+    selection = select_files_of(context.place, context.machine, context.cluster.directory)
     files_of_directory = selection.defaults
     files_of_cluster = selection.files
     if files != files_of_directory:
@@ -80,10 +84,10 @@ def _is_judged(service: Service, names: Collection[str]) -> bool:
     return not service.stopped
 
 
-def _shell_with_secrets(context: Context, directory: Path) -> dict[str, str]:
+def _shell_with_secrets(place: Place, machine: Machine, directory: Path) -> dict[str, str]:
     """Return the variables that `up` saved. It saves none that holds a secret, so those are added."""
-    saved = shell_of_cluster(context, directory)
-    live = live_variables(context, directory)
+    saved = shell_of_cluster(machine, directory)
+    live = live_variables(place, directory)
     if not saved:  # the state directory and the host are both unreadable, so nothing better is known
         return live
     secrets = {name: live[name] for name in withheld_names(directory) if name in live}
@@ -91,13 +95,13 @@ def _shell_with_secrets(context: Context, directory: Path) -> dict[str, str]:
 
 
 def _outdated_processes(
-    context: Context, judged: Mapping[str, Service], tables: TableSnapshot, shell: Mapping[str, str]
+    cluster: Cluster, judged: Mapping[str, Service], tables: TableSnapshot, shell: Mapping[str, str]
 ) -> dict[str, str]:
     """A task that does not match its service is skipped, because it is about to be replaced."""
     services = {service.id: service for service in judged.values()}
     tasks = (task for task in tables.tasks if task.service_id in services)
     staying = [task for task in tasks if matches_spec(task, services[task.service_id])]
-    return find_outdated_processes(context, services.values(), staying, shell)
+    return find_outdated_processes(cluster, services.values(), staying, shell)
 
 
 def _outdated_containers(context: Context, judged: Mapping[str, Service], tables: TableSnapshot) -> dict[str, str]:

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, cluster_line
@@ -75,7 +75,7 @@ async def bring_down(context: Context, options: DownOptions) -> None:
 
 async def _finish_without_cluster(context: Context, options: DownOptions) -> None:
     """Do what concerns only the project's files and the engine."""
-    if not (options.rmi or options.volumes) or not select(context, Scope.FILES).files:
+    if not (options.rmi or options.volumes) or not select(context.place, context.machine, Scope.FILES).files:
         return
     if options.rmi:
         await remove_project_images(context, options)
@@ -96,14 +96,14 @@ async def _carry_out(
         case DownStep.STOP:
             await _stop(context, subject.directory, facts.name, options.timeout_s)
         case DownStep.REMOVE_LEFTOVERS:
-            await remove_leftovers(context, subject.record)
+            await remove_leftovers(context.out, subject.record)
             context.out.show(Note(f"{facts.name} is not running"))
         case DownStep.REMOVE_IMAGES:
             await remove_images(context, subject.directory, options)
         case DownStep.DELETE_DATA:
             await _delete(context, subject, facts)
         case DownStep.DELETE_VOLUMES:
-            deleted = await delete_volumes(context, subject.directory, subject.record, facts.rules)
+            deleted = await delete_volumes(context.place, subject.directory, subject.record, facts.rules)
             volumes = f"{counted(len(deleted), 'volume')} that only this file uses"
             context.out.show(cluster_line(f"deleted {volumes}; {facts.name} keeps its other data", facts.name, "down"))
         case DownStep.REMEMBER:

@@ -4,8 +4,9 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.down.deletion_plan import deletes_directory, plan_deletion
 from swarmtui.commands.local.down.plan import DownTarget, KeepReason, Rules, Volume, why_kept
 from swarmtui.commands.local.down.volumes import engine_of_volumes, find_volumes
@@ -29,10 +30,10 @@ async def delete_data(
     has_directory = deletes_directory(target, has_own_remainder=has_own_remainder)
     with _without_host(directory) if has_directory else nullcontext():
         # Look again, because a task may have created a volume while the cluster was stopping.
-        volumes = await find_volumes(context, record, directory if has_directory else None, rules)
+        volumes = await find_volumes(context.place, record, directory if has_directory else None, rules)
         deletion = plan_deletion(target, record, volumes, rules)
         await _remove_from_engines(record, deletion.deleted_volumes)
-        await remove_pin_tags(context, deletion.engines_with_tags, record.manifest)
+        await remove_pin_tags(context.out, deletion.engines_with_tags, record.manifest)
         if deletion.removes_own_output:
             remove_output(directory)
         if has_directory:
@@ -45,10 +46,10 @@ async def delete_data(
     return deletion.kept_volumes
 
 
-async def delete_volumes(context: Context, directory: Path, record: ClusterRecord, rules: Rules) -> list[Volume]:
+async def delete_volumes(place: Place, directory: Path, record: ClusterRecord, rules: Rules) -> list[Volume]:
     """Delete and return the volumes that the rules allow, but keep the stopped cluster. Raises CommandFailed."""
     with _without_host(directory):
-        volumes = await find_volumes(context, record, directory, rules)
+        volumes = await find_volumes(place, record, directory, rules)
         deleted = [volume for volume in volumes if why_kept(volume, rules) is None]
         await remove_volumes(directory, record, deleted)
     return deleted

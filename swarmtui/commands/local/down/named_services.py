@@ -17,9 +17,10 @@ from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.cluster.services.removal import remove_in_order
 from swarmtui.commands.cluster.waiting.stop_start import nodes_with_process, stops_in_time
 from swarmtui.commands.cluster.waiting.stop_timeout import stop_with_timeout
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
-from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.framework.output import Line, Note, Output
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.apply.orphans import remove_orphans
 from swarmtui.commands.local.down.deletion import delete_volumes, remove_volumes
 from swarmtui.commands.local.down.facts import DownSubject, read_down_facts
@@ -53,13 +54,14 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.normalize.services import ALL_PROFILES
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 
 async def bring_down_services(context: Context, subject: DownSubject, options: DownOptions) -> None:
     if options.volumes:  # a service in an inactive profile can be named, or can share a volume
         project = replace(context.place.project, profiles=(ALL_PROFILES,))
         context = attrs.evolve(context, place=attrs.evolve(context.place, project=project))
-    file = _read_file(context, subject, options.services)
+    file = _read_file(context.place, context.machine, subject, options.services)
     _check_second_file(context, subject, options.services)
     named_specs = {name: spec for name, spec in file.services.items() if name in options.services}
     volume_lock = try_lock(subject.directory, alone=True) if options.volumes else nullcontext(True)
@@ -67,7 +69,7 @@ async def bring_down_services(context: Context, subject: DownSubject, options: D
         facts = await read_down_facts(context, subject, options)
         facts = attrs.evolve(facts, is_busy=not is_free, names_services=True)
         if options.volumes:
-            stored = await _stored_services(context, subject)
+            stored = await _stored_services(context.machine, subject)
             all_specs = [*file.services.values(), *(service.spec for service in stored)]
             facts = _without_earlier_anonymous_volumes(facts, stored, subject.record.manifest)
             facts = attrs.evolve(facts, rules=only_of_services(facts.rules, named_specs, all_specs, subject.directory))
@@ -82,7 +84,7 @@ async def bring_down_services(context: Context, subject: DownSubject, options: D
                 )
         else:
             await _remove_from_stopped(context, subject, facts, options)
-    _report_volumes(context, facts, rules_of_services(named_specs, subject.directory))
+    _report_volumes(context.out, facts, rules_of_services(named_specs, subject.directory))
     if options.rmi and subject.target is DownTarget.CLUSTER:
         await remove_images(context, subject.directory, options)
 
@@ -90,8 +92,8 @@ async def bring_down_services(context: Context, subject: DownSubject, options: D
 def _check_second_file(context: Context, subject: DownSubject, names: Collection[str]) -> None:
     """Raise CommandFailed if the command names a second file, and another file also has one of these services."""
     manifest = subject.record.manifest
-    selection = subject.selection or select_files_of(context, subject.directory)
-    identity = read_identity(context, subject.directory, manifest, selection)
+    selection = subject.selection or select_files_of(context.place, context.machine, subject.directory)
+    identity = read_identity(context.place, context.machine, subject.directory, manifest, selection)
     if identity.names_second_file and not identity.other_name:  # another name is refused later
         refuse_services_of_other_files(context, selection, manifest, names)
 
@@ -137,17 +139,17 @@ def _without_earlier_anonymous_volumes(facts: DownFacts, stored: Sequence[Servic
     )
 
 
-def _read_file(context: Context, subject: DownSubject, names: Collection[str]) -> ClusterFile:
+def _read_file(place: Place, machine: Machine, subject: DownSubject, names: Collection[str]) -> ClusterFile:
     """Read the command's files. Raises CommandFailed unless they have these services."""
     manifest = subject.record.manifest
     if subject.target in (DownTarget.COPY, DownTarget.ABANDONED):
         raise CommandFailed(f"the services of {manifest.name} belong to another directory, so nothing was removed")
-    selection = subject.selection or select_files_of(context, subject.directory)
-    if not (context.place.selector or context.place.project.name):  # else COMPOSE_FILE may be another project's
-        selection = files_in_compose(context, selection, manifest)
+    selection = subject.selection or select_files_of(place, machine, subject.directory)
+    if not (place.selector or place.project.name):  # else COMPOSE_FILE may be another project's
+        selection = files_in_compose(place, machine, selection, manifest)
     if not selection.files:
         raise CommandFailed(f"{manifest.name} has no project file; remove a service with: swarmtui service rm SERVICE")
-    file = read_cluster_project(context, selection, manifest)
+    file = read_cluster_project(place, machine, selection, manifest)
     names_in_file = [*file.services, *file.inactive_services]
     for name in names:
         if name not in names_in_file:
@@ -155,10 +157,10 @@ def _read_file(context: Context, subject: DownSubject, names: Collection[str]) -
     return file
 
 
-async def _stored_services(context: Context, subject: DownSubject) -> list[Service]:
+async def _stored_services(machine: Machine, subject: DownSubject) -> list[Service]:
     if subject.target is not DownTarget.CLUSTER:
         return []
-    records = await read_records(context, subject.directory)
+    records = await read_records(machine, subject.directory)
     if records is None:
         raise TryLater("cannot read which volumes the cluster's other services use, so nothing was removed")
     return [record for record in records if isinstance(record, Service)]
@@ -190,7 +192,7 @@ async def _wait_for_last_tasks(context: Context, names: Collection[str]) -> str:
     for task in (await fetch(context, "task", consistent=True)).tasks:
         if task.service_name in names and has_process(task):
             await stops_in_time(context, task.service_id, task.spec)
-    nodes = await nodes_with_process(context)
+    nodes = await nodes_with_process(context.cluster)
     for task in (await fetch(context, "task", consistent=True)).tasks:
         node = nodes.get(task.node_id)
         if task.service_name in names and has_process(task) and node:
@@ -202,7 +204,7 @@ async def _remove_from_stopped(context: Context, subject: DownSubject, facts: Do
     """Remove containers and volumes. The services' records stay, because only a running cluster can change them."""
     context.out.show(Note(f"{facts.name} is not running"))
     if subject.target is DownTarget.DELETED:
-        await remove_leftovers(context, subject.record)
+        await remove_leftovers(context.out, subject.record)
     elif run := LastRun.load(subject.directory):
         await remove_stopped_containers(subject.directory, subject.record.manifest.id, options.services)
         services = (await fetch(attrs.evolve(context, swarm_reader=run), "service")).services
@@ -211,18 +213,18 @@ async def _remove_from_stopped(context: Context, subject: DownSubject, facts: Do
         await context.machine.kill_leftovers(subject.directory)  # tasks can outlive a host that crashed
         await remove_stopped_containers(subject.directory, subject.record.manifest.id, options.services)
     if options.volumes:
-        await delete_volumes(context, subject.directory, subject.record, facts.rules)
+        await delete_volumes(context.place, subject.directory, subject.record, facts.rules)
 
 
-def _report_volumes(context: Context, facts: DownFacts, named_rules: Rules) -> None:
+def _report_volumes(out: Output, facts: DownFacts, named_rules: Rules) -> None:
     """Say what became of each volume that the named services use, according to `named_rules`."""
     for volume in facts.volumes:
         if not named_rules.uses(volume) and volume.name not in named_rules.mounted_by_name:
             continue
         reason = why_kept(volume, facts.rules)
         if reason is None:
-            context.out.show(Line(f"deleted volume {volume.name}"))
+            out.show(Line(f"deleted volume {volume.name}"))
         elif reason is KeepReason.UNUSED:
-            context.out.show(Note(f"kept volume {volume.name}, which another service or file uses"))
+            out.show(Note(f"kept volume {volume.name}, which another service or file uses"))
         else:
-            context.out.show(Note(f"kept volume {volume.name}, one of those {KEPT_REASONS[reason]}"))
+            out.show(Note(f"kept volume {volume.name}, one of those {KEPT_REASONS[reason]}"))

@@ -10,7 +10,7 @@ from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.cluster.waiting.all_services import for_all_services
 from swarmtui.commands.cluster.waiting.stop_start import stop_service
 from swarmtui.commands.cluster.waiting.stop_timeout import stop_with_timeout
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.apply.orphans import remove_orphans
@@ -40,7 +40,7 @@ def _read_cluster_project(context: Context, directory: Path, options: DownOption
     if context.place.selector or place.project.name:  # COMPOSE_FILE may be another project's
         place = attrs.evolve(place, environment={**place.environment, COMPOSE_FILE: ""})
     up_options = UpOptions(profile=options.profiles, names=options.services, no_deps=True, with_manual_jobs=True)
-    return read_project(attrs.evolve(context, place=place), up_options)[0]
+    return read_project(place, context.machine, up_options)[0]
 
 
 async def stop_with_options(context: Context, directory: Path, facts: DownFacts, options: DownOptions) -> None:
@@ -87,7 +87,7 @@ async def remove_images(context: Context, directory: Path, options: DownOptions)
     file = _read_cluster_project(context, directory, options)
     images = _images_to_remove(file, options)
     services = [name for name, spec in file.services.items() if tagged_image(spec) in images]
-    await remove_pin_tags(context, image_engines(directory), context.machine.manifest(directory), services)
+    await remove_pin_tags(context.out, image_engines(directory), context.machine.manifest(directory), services)
     await remove_own_images(context, file, directory.parent, options)
 
 
@@ -98,6 +98,6 @@ def _images_to_remove(file: ClusterFile, options: DownOptions) -> set[str]:
 async def remove_own_images(context: Context, file: ClusterFile, project: Path, options: DownOptions) -> None:
     """An image that another checkout has built is kept."""
     images = _images_to_remove(file, options)
-    foreign_images = await images_built_elsewhere(context, images & built_images(file), project)
-    removable_images = images - foreign_images - await missing_images(context, images)
+    foreign_images = await images_built_elsewhere(context.place, images & built_images(file), project)
+    removable_images = images - foreign_images - await missing_images(context.place, images)
     await run_docker_per_image(context, "rmi", removable_images, quiet=False, may_fail=True)

@@ -10,7 +10,7 @@ import attrs
 import trio
 
 from swarmtui.commands.cluster.query.confirmation import is_interactive
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import human_bytes
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note

@@ -15,8 +15,8 @@ from swarmtui.agent.task.directory import load_statuses
 from swarmtui.client.cluster import Cluster
 from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.cluster.waiting.polling import Poller
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.context import Context
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.dependencies import starting_order
 from swarmtui.util.errors import ExpectedError

@@ -8,15 +8,17 @@ import attrs
 import trio
 
 from swarmtui.client.elections import read_consistent
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.options.up import UpOptions
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.workspace.loading.project import load_project
 from swarmtui.objects.comparing.spec_merging import differing_keys
 from swarmtui.objects.records import Config, KeyValue, Secret, Service
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 READ_LIMIT_S = 5.0
 NAMES_MAX = 5  # names shown for each kind of record
@@ -25,7 +27,7 @@ TABLES = (KeyValue.TABLE, Secret.TABLE, Config.TABLE, Service.TABLE)
 
 async def describe_unsaved_data(context: Context, directory: Path) -> str:
     """Describe the data that would be lost, or return "" if the project's files can recreate all of it."""
-    records = await read_records(context, directory)
+    records = await read_records(context.machine, directory)
     if records is None:
         return "cannot read the cluster's state; any keys, secrets and services in it will be deleted"
     parts = describe_unsaved_records(records, _project_file(context, directory))
@@ -68,15 +70,14 @@ def _project_file(context: Context, directory: Path) -> ClusterFile | None:
     """Return the cluster's project as a plain `up` would read it, or None if it has none or that is invalid."""
     try:
         place = Place(str(directory), context.place.working_directory, context.place.environment)
-        project = load_project(attrs.evolve(context, place=place), UpOptions())
+        project = load_project(place, context.machine, UpOptions())
     except ExpectedError:
         return None
     return project.file
 
 
-async def read_records(context: Context, directory: Path) -> Sequence[object] | None:
+async def read_records(machine: Machine, directory: Path) -> Sequence[object] | None:
     """Fetch the records from the cluster, or from disk if it is stopped or a copy. Return None on failure."""
-    machine = context.machine
     with trio.move_on_after(READ_LIMIT_S):
         try:
             if machine.find_copy_source(directory) is not None or not machine.is_running(directory):

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.local.down.plan import Rules, Volume
 from swarmtui.datadir.cluster_records import ClusterRecord
@@ -34,9 +34,7 @@ if TYPE_CHECKING:
     from swarmtui.engine.api import Engine
 
 
-async def find_volumes(
-    context: Context, record: ClusterRecord, directory: Path | None, rules: Rules
-) -> tuple[Volume, ...]:
+async def find_volumes(place: Place, record: ClusterRecord, directory: Path | None, rules: Rules) -> tuple[Volume, ...]:
     """Return the volumes that the cluster created or mounts. `directory` is its `.swarmtui/`.
 
     Raises CommandFailed if an engine whose volumes may be deleted is unreachable.
@@ -47,7 +45,7 @@ async def find_volumes(
     ]
     is_moved = has_moved_home(record.manifest.id, record.directory)
     for address in record.engines:
-        is_elsewhere = not is_selected_engine(address, context.place.environment)
+        is_elsewhere = not is_selected_engine(address, place.environment)
         try:
             async with engine_of_volumes(address, record) as engine:
                 engine_volumes = await _engine_volumes(engine, record, rules.mounted_by_name)

@@ -1,6 +1,6 @@
 """What `down --rmi` and `down --volumes` do in a project that has no cluster."""
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.local.down.option_steps import remove_own_images
@@ -12,13 +12,13 @@ from swarmtui.commands.workspace.loading.project import load_project, read_proje
 
 async def remove_project_images(context: Context, options: DownOptions) -> None:
     up_options = UpOptions(profile=options.profiles, names=options.services, no_deps=True, with_manual_jobs=True)
-    await remove_own_images(context, *read_project(context, up_options), options)
+    await remove_own_images(context, *read_project(context.place, context.machine, up_options), options)
 
 
 async def fail_if_compose_has_volumes(context: Context, options: DownOptions) -> None:
     """Raise CommandFailed if the next `up` would take over volumes that Docker Compose has created."""
     try:
-        project = load_project(context, UpOptions(profile=options.profiles))
+        project = load_project(context.place, context.machine, UpOptions(profile=options.profiles))
     except CommandFailed:  # No `up` can follow with these files.
         return
     if names := await find_compose_volumes(context, project):

@@ -14,9 +14,10 @@ from typing import IO
 
 import attrs
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import BuildFailed, CommandFailed
-from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.framework.output import Line, Note, Output
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.images.build_context import DOCKERFILES, BuildContext, copy_additional_context
 from swarmtui.commands.local.images.build_inputs import UNKNOWN, digest_inputs
 from swarmtui.commands.local.images.build_lock import building
@@ -70,7 +71,7 @@ async def with_built_images(
     """
     services = dict(file.services)
     builds = _needed_builds(file)
-    async with building(context, (with_default_tag(build.image) for build in builds.values()), kept_locks):
+    async with building(context.out, (with_default_tag(build.image) for build in builds.values()), kept_locks):
         images = {}  # by service name, the ID of its image, or "" if that must be built
         for name, build in builds.items():
             if rebuild or name in always:
@@ -79,7 +80,7 @@ async def with_built_images(
                 images[name] = await image_id(context.place.environment, build.image)
         for name, build in builds.items():
             platform = services[name].task_template.container_spec.platform if name in services else ""
-            problem = await _why_unsuitable(context, build, images[name], platform, directory)
+            problem = await _why_unsuitable(context.place, build, images[name], platform, directory)
             if problem and not no_build and _has_dockerfile(build, directory):
                 context.out.show(Note(f"{problem}, so {name} is built again"))
                 images[name] = ""
@@ -99,11 +100,11 @@ async def with_built_images(
     return attrs.evolve(file, services=services)
 
 
-async def _why_unsuitable(context: Context, build: Build, image: str, platform: str, directory: Path) -> str:
+async def _why_unsuitable(place: Place, build: Build, image: str, platform: str, directory: Path) -> str:
     """Return why the existing image, whose ID is `image`, is not what this build would produce, or ""."""
     if other_directory := other_builder(with_default_tag(build.image), image, directory):
         return f"the image {build.image} was built in {other_directory}"
-    if image and await lacks_variant(context.place.environment, build.image, platform):
+    if image and await lacks_variant(place.environment, build.image, platform):
         return f"the image {build.image} is not for {platform}"
     return ""
 
@@ -179,7 +180,7 @@ async def build_image(context: Context, name: str, build: Build, directory: Path
     """Run `docker build` for the service `name`, keeping `.swarmtui/` out of the context. Raises CommandFailed."""
     shell = {**STABLE_IMAGE_ID, **build.variables, **context.place.environment}
     stdin: IO[bytes] | bytes = b""
-    supported = await _supported_flags(context, name, build, shell)
+    supported = await _supported_flags(context.out, name, build, shell)
     words = (*(flag.as_argument(str(directory)) for flag in supported), *flags)
     build, shell = _with_args_in_environment(build, shell, words)
     with ExitStack() as stack:
@@ -220,13 +221,13 @@ def _with_args_in_environment(
     return attrs.evolve(build, args={**build.args, **dict.fromkeys(by_name)}), {**shell, **by_name}
 
 
-async def _supported_flags(context: Context, name: str, build: Build, shell: Mapping[str, str]) -> list[BuildFlag]:
+async def _supported_flags(out: Output, name: str, build: Build, shell: Mapping[str, str]) -> list[BuildFlag]:
     """Return the build's flags, without the optional ones that the installed builder would reject."""
     dropped = {flag.name for flag in build.flags} & BUILDX_EXTRAS
     if dropped and await _has_buildkit(shell):
         dropped = set()
     if dropped:
-        context.out.show(Note(f"{name}: building without {', '.join(sorted(dropped))}: docker buildx is not available"))
+        out.show(Note(f"{name}: building without {', '.join(sorted(dropped))}: docker buildx is not available"))
     return [flag for flag in build.flags if flag.name not in dropped]
 
 

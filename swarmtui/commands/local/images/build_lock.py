@@ -11,8 +11,7 @@ from contextlib import ExitStack, asynccontextmanager
 
 import trio
 
-from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.output import Note, Output
 from swarmtui.datadir.built_images import make_lock_file
 from swarmtui.datadir.volume_lock import try_lock
 
@@ -21,7 +20,7 @@ SILENT_ATTEMPTS = 10  # a command that only looks the images up is done by then
 
 
 @asynccontextmanager
-async def building(context: Context, images: Iterable[str], kept_locks: ExitStack | None = None) -> AsyncIterator[None]:
+async def building(out: Output, images: Iterable[str], kept_locks: ExitStack | None = None) -> AsyncIterator[None]:
     """Wait until no other command builds these images. After the block, the locks pass to `kept_locks`."""
     with ExitStack() as locks:
         for image in sorted(set(images)):  # a common order prevents deadlocks
@@ -32,7 +31,7 @@ async def building(context: Context, images: Iterable[str], kept_locks: ExitStac
                         locks.push(lock.pop_all())
                         break
                 if attempt == SILENT_ATTEMPTS:
-                    context.out.show(Note(f"waiting for another command that builds {image}"))
+                    out.show(Note(f"waiting for another command that builds {image}"))
                 await trio.sleep(RETRY_S)
         yield
         if kept_locks is not None:

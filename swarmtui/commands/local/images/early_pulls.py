@@ -10,7 +10,7 @@ that is deleting that image also deletes the name that a simultaneous pull gives
 from collections.abc import Mapping
 from pathlib import Path
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.images.pull_policy import never_pulled_images
@@ -31,7 +31,7 @@ async def pull_before_nodes(context: Context, file: ClusterFile, cluster_directo
     shell = context.place.environment
     if running_host(cluster_directory):
         images = images_to_pull_early(file, shell, host_environment(cluster_directory))
-        images |= await images_of_other_platforms(context, file, _pulled_images(file))
+        images |= await images_of_other_platforms(context.place, file, _pulled_images(file))
     else:
         images = images_to_pull_early(file, shell, shell)
     try:

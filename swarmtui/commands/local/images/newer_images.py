@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.engine.labels import CLUSTER, SERVICE
 from swarmtui.engine.leftovers import cluster_engines

@@ -3,9 +3,9 @@
 from collections.abc import Collection, Iterable
 from contextlib import aclosing, suppress
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.output import Note, Output
 from swarmtui.datadir.built_images import other_builder
 from swarmtui.datadir.markers.image_engines import record_image_engine
 from swarmtui.engine.pin_tags import is_tag_of, needed_tags, pin_repository
@@ -39,11 +39,11 @@ async def add_pin_tags(context: Context, services: Iterable[Service]) -> None:
             await engine.add_tag(image_id, pin_repository(context.cluster.manifest), tag)
 
     with suppress(OSError):  # `up` has reported a directory that is not writable
-        await ask_engine(context, add_tags)
+        await ask_engine(context.place, add_tags)
 
 
 async def remove_pin_tags(
-    context: Context, engines: Collection[str], manifest: Manifest, services: Collection[str] | None = None
+    out: Output, engines: Collection[str], manifest: Manifest, services: Collection[str] | None = None
 ) -> None:
     """Remove a stopped cluster's tags, or those of some services. An image that has no other name goes with its tag.
 
@@ -53,7 +53,7 @@ async def remove_pin_tags(
     for address in engines:
         reason = await _remove_from_engine(address, repository, services)
         if reason is not None:
-            context.out.show(Note(f"kept image tags ({reason}); list them with: docker images {repository}"))
+            out.show(Note(f"kept image tags ({reason}); list them with: docker images {repository}"))
 
 
 async def _remove_from_engine(address: str, repository: str, services: Collection[str] | None) -> str | None:

@@ -3,7 +3,7 @@
 from contextlib import ExitStack
 from pathlib import Path
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Line, Note
@@ -37,14 +37,14 @@ async def provide_images(
     built = built_images(file)
     if options.pull:
         await pull_images(context, file, used_images(file) - built, options.pull, quiet=options.quiet_pull)
-    elif due := await images_due_for_pull(context, file) - local_images(file):
+    elif due := await images_due_for_pull(context.place, file) - local_images(file):
         await pull_images(context, file, due - built, "always", quiet=options.quiet_pull)
         # An image that the project can also build need not be in a registry.
         await pull_images(context, file, due & built, "always", quiet=options.quiet_pull, may_fail=True)
     if options.no_build:
-        if missing := await missing_images(context, local_images(file)):
+        if missing := await missing_images(context.place, local_images(file)):
             raise CommandFailed(f"no such image: {', '.join(sorted(missing))}; build it with: swarmtui build")
-        if foreign_images := await images_built_elsewhere(context, local_images(file), directory):
+        if foreign_images := await images_built_elsewhere(context.place, local_images(file), directory):
             problem = f"another checkout has built {', '.join(sorted(foreign_images))}"
             raise CommandFailed(f"{problem}; build it here with: swarmtui build")
         await pull_images(

@@ -3,7 +3,7 @@
 import re
 from datetime import UTC, datetime
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.images.build import all_images, tagged_image
 from swarmtui.commands.machine.docker_command import docker_output
 from swarmtui.project.cluster_file import ClusterFile
@@ -22,11 +22,11 @@ def never_pulled_images(file: ClusterFile) -> set[str]:
     return {image for image, policy in _image_pull_policies(file) if policy in ("never", "build")}
 
 
-async def images_due_for_pull(context: Context, file: ClusterFile) -> set[str]:
+async def images_due_for_pull(place: Place, file: ClusterFile) -> set[str]:
     due = set()
     for image, policy in _image_pull_policies(file):
         limit_s = pull_interval_s(policy)
-        if limit_s == 0 or (limit_s and await _is_image_older_than(context, image, limit_s)):
+        if limit_s == 0 or (limit_s and await _is_image_older_than(place, image, limit_s)):
             due.add(image)
     return due
 
@@ -40,11 +40,11 @@ def _image_pull_policies(file: ClusterFile) -> set[tuple[str, str]]:
     return policies
 
 
-async def _is_image_older_than(context: Context, image: str, limit_s: int) -> bool:
+async def _is_image_older_than(place: Place, image: str, limit_s: int) -> bool:
     """Whether the image was last tagged at least `limit_s` ago, as Compose checks. An unknown age counts as old."""
     words = ("image", "inspect", "--format", "{{json .Metadata.LastTagTime}}", "--", image)
     try:
-        tagged_at = datetime.fromisoformat((await docker_output(context.place.environment, *words)).strip('"\n'))
+        tagged_at = datetime.fromisoformat((await docker_output(place.environment, *words)).strip('"\n'))
     except ValueError:
         return True
     return (datetime.now(UTC) - tagged_at).total_seconds() >= limit_s

@@ -4,10 +4,11 @@ import subprocess
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.images.build import ERROR_OUTPUT, all_images, tagged_image, with_default_tag
 from swarmtui.commands.local.images.variants import lacks_variant
 from swarmtui.commands.machine.docker_command import docker_argv_for_shell, image_id, run_docker
@@ -37,13 +38,13 @@ def local_images(file: ClusterFile) -> set[str]:
     return default_images & built_images(file)
 
 
-async def missing_images(context: Context, images: Iterable[str]) -> set[str]:
-    return {image for image in images if not await image_id(context.place.environment, image)}
+async def missing_images(place: Place, images: Iterable[str]) -> set[str]:
+    return {image for image in images if not await image_id(place.environment, image)}
 
 
-async def images_of_other_platforms(context: Context, file: ClusterFile, images: set[str]) -> set[str]:
+async def images_of_other_platforms(place: Place, file: ClusterFile, images: set[str]) -> set[str]:
     """Return those of the `images` that the engine has, but not for the platform of their service."""
-    shell = context.place.environment
+    shell = place.environment
     platforms = _service_platforms(file)
     return {image for image in images if await lacks_variant(shell, image, platforms.get(image, ""))}
 
@@ -53,9 +54,9 @@ def _service_platforms(file: ClusterFile) -> dict[str, str]:
     return {tagged_image(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
 
 
-async def images_built_elsewhere(context: Context, images: Iterable[str], directory: Path) -> set[str]:
+async def images_built_elsewhere(place: Place, images: Iterable[str], directory: Path) -> set[str]:
     """Return the images that another project directory has built, such as a second checkout."""
-    shell = context.place.environment
+    shell = place.environment
     foreign_images = set()
     for image in images:
         local_id = await image_id(shell, image)
@@ -91,7 +92,7 @@ async def run_docker_per_image(
                 raise CommandFailed(text)
             context.out.show(Note(text))
 
-    await for_each(context, sorted(images), run)
+    await for_each(context.out, sorted(images), run)
 
 
 async def pull_images(
@@ -103,9 +104,9 @@ async def pull_images(
     if policy == "always":
         images_to_pull = images
     else:
-        images_to_pull = await missing_images(context, images)
+        images_to_pull = await missing_images(context.place, images)
     if policy == "missing":
-        images_to_pull |= await images_of_other_platforms(context, file, images)
+        images_to_pull |= await images_of_other_platforms(context.place, file, images)
     if policy == "never" and images_to_pull:
         raise CommandFailed(f"no such image: {', '.join(sorted(images_to_pull))}; get it with: swarmtui pull")
     await run_docker_per_image(context, "pull", images_to_pull, quiet=quiet, may_fail=may_fail, platforms=platforms)

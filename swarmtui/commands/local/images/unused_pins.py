@@ -9,7 +9,7 @@ import trio
 
 from swarmtui.client.errors import Conflict
 from swarmtui.commands.cluster.query.views import fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.images.build import tagged_image
 from swarmtui.commands.local.images.pins import add_pin_tags

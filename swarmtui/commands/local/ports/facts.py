@@ -2,7 +2,7 @@
 
 from msgspec import Struct
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.local.ports.evidence.taken_ports import describe_unmovable_port
 from swarmtui.commands.local.ports.moved.choose import fixed_ports
@@ -30,9 +30,11 @@ async def read_port_facts(
     if problem := await find_port_problem(context, start):
         return PortFacts(problem)
     services = project.services.values()
-    warnings = describe_shared_ports(await find_shared_ports(context, project, services))
+    warnings = describe_shared_ports(await find_shared_ports(context.place, context.machine, project, services))
     if moves_ports:
         for port, name in fixed_ports(services).items():
             warnings.append(str(describe_unmovable_port(project.services[name], port, project)))
-        warnings += await describe_old_ports(context, project, services, find_without_replicas(start))
+        warnings += await describe_old_ports(
+            context.place, context.machine, project, services, find_without_replicas(start)
+        )
     return PortFacts(warnings=tuple(warnings))

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from msgspec import Struct
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.ports.taken.port import dependents_of
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
 from swarmtui.objects.moved_ports.table import settings_with_local_ports, uses_host_network
@@ -40,14 +40,14 @@ def join_problems(problems: Iterable[PortProblem], plain_free_ports: str) -> Por
     return PortProblem("\n".join([*map(str, earlier), last.cause]), last.remedy)
 
 
-def missing_env_file(context: Context, project: LoadedProject) -> PortProblem | None:
+def missing_env_file(place: Place, project: LoadedProject) -> PortProblem | None:
     """Git copies no ignored file into a worktree, and without `.env` its programs fall back on their default ports."""
     env_file = project.env_file
     main_worktree = None if os.path.lexists(env_file) else in_main_worktree(env_file.parent)
     if main_worktree is None or not (main_worktree / env_file.name).is_file():
         return None
     paths = (main_worktree / env_file.name, env_file)
-    words = (shlex.quote(os.path.relpath(path, context.place.working_directory)) for path in paths)
+    words = (shlex.quote(os.path.relpath(path, place.working_directory)) for path in paths)
     cause = f"this worktree lacks the {env_file.name} of the main checkout, so its programs may use that one's servers"
     return PortProblem(cause, f"copy it with: cp {' '.join(words)}")
 

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 from msgspec import Struct
 from msgspec.structs import replace
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.local.ports.evidence.checkouts import judge_declared_ports, judge_default_ports
 from swarmtui.commands.local.ports.evidence.record import Evidence, problems_to_report
 from swarmtui.commands.local.ports.evidence.settings import judge_setting
@@ -62,14 +62,14 @@ async def find_port_problem(context: Context, start: Start) -> PortProblem | Non
 
     A call to a service that would not answer it is reported alone, before the finders run.
     """
-    if problem := find_unserved_call(context, start.project, start.callers):
+    if problem := find_unserved_call(context.machine, start.project, start.callers):
         return problem
     found = await _find_evidence(context, start)
     if not found:
         return None
     if not start.moves_ports and any(evidence.problem.advises_free_ports for evidence in found):
         found += await _find_evidence(context, replace(start, moves_ports=True))
-    problems = problems_to_report(found, missing_env_file(context, start.project))
+    problems = problems_to_report(found, missing_env_file(context.place, start.project))
     return join_problems(problems, start.free_ports_advice)
 
 
@@ -87,7 +87,7 @@ async def _unmovable_ports(context: Context, start: Start) -> list[Evidence]:
     found = []
     for spec in start.services.values():
         for port in filter(None, map(fixed_target_port, spec.endpoint_spec.ports)):
-            holder = await find_other_cluster(context, port, start.project.directory)
+            holder = await find_other_cluster(context.machine, port, start.project.directory)
             if holder is None and not start.is_running and await machine.is_port_open(port):
                 holder = machine.find_port_holder(port)
             if holder is not None:
@@ -97,18 +97,18 @@ async def _unmovable_ports(context: Context, start: Start) -> list[Evidence]:
 
 async def _dependencies_of_other_clusters(context: Context, start: Start) -> list[Evidence]:
     dependencies = dependencies_among(start.services, start.callers)
-    taken_ports = await find_taken_by_clusters(context, dependencies, start.project.directory)
+    taken_ports = await find_taken_by_clusters(context.machine, dependencies, start.project.directory)
     return [judge_port_of_other_cluster(start, taken) for taken in taken_ports]
 
 
 async def _shared_networks(context: Context, start: Start) -> list[Evidence]:
-    doubled = await find_doubled_dependencies(context, start.project, start.services)
+    doubled = await find_doubled_dependencies(context.place, start.project, start.services)
     return [Evidence(name, problem) for name, problem in doubled]
 
 
 async def _shared_settings(context: Context, start: Start) -> list[Evidence]:
     """Find the variables and arguments that lead to another checkout's data."""
-    shared_ports = await find_shared_ports(context, start.project, start.callers)
+    shared_ports = await find_shared_ports(context.place, context.machine, start.project, start.callers)
     return [judge_setting(start, shared, _all_by_name(start)) for shared in shared_ports if shared.may_change_data]
 
 
@@ -118,8 +118,8 @@ async def _bound_dependencies(context: Context, start: Start) -> list[Evidence]:
     if start.moves_ports:  # only the ports that stay as they are
         dependencies = [spec for spec in dependencies if fixed_ports([spec])]
     found = []
-    for taken in await find_taken_bound_ports(context, start.project, dependencies):
-        cluster = taken.holder.cluster or await find_checkout_holders(context, start.project, [taken.port])
+    for taken in await find_taken_bound_ports(context.place, context.machine, start.project, dependencies):
+        cluster = taken.holder.cluster or await find_checkout_holders(context.machine, start.project, [taken.port])
         found.append(judge_bound_port(start, taken, is_held_by_cluster=bool(cluster)))
     return found
 
@@ -129,7 +129,7 @@ async def _callers_of_old_ports(context: Context, start: Start) -> list[Evidence
     project = start.project
     found = []
     for port, name in start.old_ports().items():
-        callers = find_callers_without_address(context, project, name, start.callers)
+        callers = find_callers_without_address(context.place, project, name, start.callers)
         if not callers or not await context.machine.is_port_open(port):
             continue
         holder = context.machine.find_port_holder(port)
@@ -138,8 +138,8 @@ async def _callers_of_old_ports(context: Context, start: Start) -> list[Evidence
         evidence = judge_old_port(
             TakenPort(name, port, holder),
             callers,
-            refuses_callers=refuses_our_tasks(context, holder),
-            lacks_env_file=missing_env_file(context, project) is not None,
+            refuses_callers=refuses_our_tasks(context.machine, holder),
+            lacks_env_file=missing_env_file(context.place, project) is not None,
         )
         if evidence is not None:
             found.append(evidence)
@@ -150,7 +150,7 @@ async def _default_ports_of_other_checkouts(context: Context, start: Start) -> l
     """Probe the usual ports of servers, such as 5432, that the file does not mention."""
     services = _all_by_name(start)
     mentioned_ports = {*reachable_ports(services.values()), *start.old_ports()}
-    holders = await find_checkout_holders(context, start.project, set(USUAL_PORTS.values()) - mentioned_ports)
+    holders = await find_checkout_holders(context.machine, start.project, set(USUAL_PORTS.values()) - mentioned_ports)
     return judge_default_ports(start, holders, services)
 
 
@@ -158,8 +158,8 @@ async def _ports_of_other_checkouts(context: Context, start: Start) -> list[Evid
     """Probe the ports of the file."""
     disabled = start.project.disabled_names
     ports = reachable_ports(spec for spec in all_services(start.project) if spec.name not in disabled)
-    holders = await find_checkout_holders(context, start.project, ports)
-    return judge_declared_ports(start, holders, ports, missing_env_file(context, start.project))
+    holders = await find_checkout_holders(context.machine, start.project, ports)
+    return judge_declared_ports(start, holders, ports, missing_env_file(context.place, start.project))
 
 
 def _all_by_name(start: Start) -> dict[str, ServiceSpec]:

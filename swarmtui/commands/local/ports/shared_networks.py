@@ -12,7 +12,7 @@ from pathlib import Path
 
 from swarmtui.agent.containers.data_uses import read_run
 from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.ports.problems import PortProblem
 from swarmtui.commands.local.ports.taken.port import dependents_of
 from swarmtui.commands.workspace.loading.all_services import all_services
@@ -25,20 +25,20 @@ from swarmtui.util.git import place_in_repository
 from swarmtui.util.prose import join_names
 
 
-async def describe_shared_networks(context: Context, project: LoadedProject) -> list[str]:
+async def describe_shared_networks(place: Place, project: LoadedProject) -> list[str]:
     """Return a warning for each network and other checkout."""
     assert project.file is not None
     service_names = {*project.services, *project.file.inactive_services}
-    shared = await _find_shared(context, project, project.services.values(), service_names)
+    shared = await _find_shared(place, project, project.services.values(), service_names)
     return [str(_describe(network, directory, sorted(names))) for network, directory, names in shared]
 
 
 async def find_doubled_dependencies(
-    context: Context, project: LoadedProject, started: Mapping[str, ServiceSpec]
+    place: Place, project: LoadedProject, started: Mapping[str, ServiceSpec]
 ) -> list[tuple[str, PortProblem]]:
     """Return those of the `started` services whose dependents, in either checkout, would reach both containers."""
     doubled = []
-    for network, directory, names in await _find_shared(context, project, started.values(), started):
+    for network, directory, names in await _find_shared(place, project, started.values(), started):
         on_network = [spec for spec in all_services(project) if _joins(spec, network)]
         needed = (name for name in sorted(names) if _joins(started[name], network) and dependents_of(name, on_network))
         doubled += [(name, _describe(network, directory, [name])) for name in needed]
@@ -46,12 +46,12 @@ async def find_doubled_dependencies(
 
 
 async def _find_shared(
-    context: Context, project: LoadedProject, services: Iterable[ServiceSpec], names: Collection[str]
+    place: Place, project: LoadedProject, services: Iterable[ServiceSpec], names: Collection[str]
 ) -> list[tuple[NetworkSpec, str, set[str]]]:
     """Return each of the services' networks, with another checkout's directory and which of `names` it runs there."""
     shared = []
     for network in _networks_with_fixed_name(services):
-        names_by_directory = await ask_engine(context, partial(_services_on_network, network.name, names))
+        names_by_directory = await ask_engine(place, partial(_services_on_network, network.name, names))
         for directory, found in (names_by_directory or {}).items():
             if _is_other_checkout(directory, project):
                 shared.append((network, directory, found))

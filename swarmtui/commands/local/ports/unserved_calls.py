@@ -3,22 +3,22 @@
 import json
 from collections.abc import Iterable, Mapping
 
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.local.ports.problems import PortProblem
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
 from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.service_calls import PRIVATE_HOST, CallKind, ServiceCall, describe_unsafe_call, find_unsafe_call
 from swarmtui.objects.specs import PORT_MAX, ServiceSpec
 from swarmtui.project.file_text import is_yaml
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 OTHER_PORT_OFFSET = 10_000  # 5432 becomes 15432, as people write it
 
 
-def find_unserved_call(context: Context, project: LoadedProject, callers: Iterable[ServiceSpec]) -> PortProblem | None:
+def find_unserved_call(machine: Machine, project: LoadedProject, callers: Iterable[ServiceSpec]) -> PortProblem | None:
     def has_other_server(port: int) -> bool:
-        if not context.machine.has_listener_at(PRIVATE_HOST, port):
+        if not machine.has_listener_at(PRIVATE_HOST, port):
             return False
-        return not context.machine.find_port_holder(port, PRIVATE_HOST).belongs_to(project.directory)
+        return not machine.find_port_holder(port, PRIVATE_HOST).belongs_to(project.directory)
 
     for spec in callers:
         if call := find_unsafe_call(spec.task_template.container_spec, has_other_server):

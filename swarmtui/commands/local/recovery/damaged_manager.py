@@ -6,7 +6,7 @@ The cluster is left stopped. Its services may be outdated, and must not run befo
 from collections.abc import Callable
 from pathlib import Path
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.run.dependencies import StderrOutput

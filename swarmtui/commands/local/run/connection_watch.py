@@ -6,7 +6,7 @@ from contextlib import suppress
 
 import trio
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
 from swarmtui.datadir.host_info import is_same_directory

@@ -16,7 +16,7 @@ import trio
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.cluster.waiting.confirmed_tables import fetch_confirmed
 from swarmtui.commands.cluster.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Item, Line, Note, Output
@@ -71,7 +71,7 @@ async def running_dependencies(
     try:
         with ExitStack() as locks:
             async with raising_on_signal():
-                await _wait_for_shared_lock(on_stderr, marker, locks)
+                await _wait_for_shared_lock(on_stderr.out, marker, locks)
                 if not await dependencies.are_met():
                     await dependencies.start()
                     _try_lock(marker, fcntl.LOCK_SH, locks)  # `start` may have just created the marker
@@ -85,10 +85,10 @@ async def running_dependencies(
                 run = await read_run(on_stderr, directory)
                 await shut_down(context, directory, context.machine.manifest(directory).name, out=on_stderr.out)
                 # Save the run only now. If it were saved before the shutdown, its containers would be kept too.
-                save_run(on_stderr, directory, run, only_logs=True)
+                save_run(on_stderr.out, directory, run, only_logs=True)
 
 
-async def _wait_for_shared_lock(context: Context, marker: Path, exit_stack: ExitStack) -> None:
+async def _wait_for_shared_lock(out: Output, marker: Path, exit_stack: ExitStack) -> None:
     """Lock the marker if it exists. Another `run` holds an exclusive lock on it while it shuts the cluster down."""
     with suppress(OSError):
         file = exit_stack.enter_context(marker.open("r+b"))
@@ -97,7 +97,7 @@ async def _wait_for_shared_lock(context: Context, marker: Path, exit_stack: Exit
                 fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
                 return
             if attempt == 0:
-                context.out.show(Note("waiting for an earlier run to stop the cluster"))
+                out.show(Note("waiting for an earlier run to stop the cluster"))
             await trio.sleep(POLL_S)
 
 
@@ -214,7 +214,7 @@ class _Dependencies:
             )
             bound = await find_taken_fixed_ports(context, failed)
         for taken in (*forwarded, *bound):
-            step = step_before_move(self._context, self._project, taken.service, taken.port, self._callers())
+            step = step_before_move(self._context.place, self._project, taken.service, taken.port, self._callers())
             choices = (
                 "free the port and repeat this command",
                 other_port_choices(can_move=bool(forwarded), first_step=step),
@@ -229,7 +229,7 @@ class _Dependencies:
     async def _failure(self, problem: str) -> CommandFailed:
         """If another cluster holds a dependency's port, --no-deps would run the command on that cluster's data."""
         dependencies = [self._services[name] for name in sorted(self._all_dependency_names(self._direct_dependencies))]
-        advice = await taken_port_advice(self._context, self._project, dependencies)
+        advice = await taken_port_advice(self._context.machine, self._project, dependencies)
         return CommandFailed(f"{problem}; {advice or f'run it alone with: {self._options.run_without_dependencies}'}")
 
     def _all_dependency_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:

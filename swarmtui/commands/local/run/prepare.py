@@ -8,7 +8,7 @@ import attrs
 from swarmtui.agent.task.volumes import uses_volumes
 from swarmtui.commands.cluster.resources.data_rules import record_data_rules
 from swarmtui.commands.cluster.resources.piped_env import forget_unused_piped_env
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Note
@@ -34,12 +34,14 @@ async def prepared_for_run(
     stderr_context = attrs.evolve(context, out=StderrOutput(context.out))
     service = project.services.get(name) if project.paths else None
     state = await read_state(stderr_context, project)
-    survey = await survey_data(stderr_context, _narrowed(project, name, no_deps=no_deps), state)
+    survey = await survey_data(
+        stderr_context.place, stderr_context.machine, _narrowed(project, name, no_deps=no_deps), state
+    )
     facts = RunFacts(
         data=survey.facts,
         has_dependencies=service is not None and bool(service.depends_on) and not no_deps,
         needs_cluster_volumes=service is not None and _needs_cluster_volumes(service),
-        uses_free_ports=uses_free_ports(context, options, project) and service is not None,
+        uses_free_ports=uses_free_ports(context.place, options, project) and service is not None,
     )
     plan = plan_run(facts)
     if isinstance(plan, CommandRefusal):
@@ -50,7 +52,7 @@ async def prepared_for_run(
             context.out.show(Note(note))
     async with AsyncExitStack() as stack:
         if plan.starts_dependencies:
-            with_ports = with_remembered_ports(context, project)
+            with_ports = with_remembered_ports(context.place, context.machine, project)
             await stack.enter_async_context(running_dependencies(context, options, name, with_ports))
             project = _with_own_cluster(project)
         # Only now is it known which numbers the dependencies have got.
@@ -62,7 +64,7 @@ async def prepared_for_run(
                 stack.callback(forget_unused_piped_env, context, project.directory)
                 prepared = _with_own_cluster(prepared)
             elif prepared.cluster_exists and not prepared.is_copy:
-                record_port_table(context, prepared)
+                record_port_table(context.machine, prepared)
         # The shared lock keeps `down --volumes` from deleting the volumes while the command uses them.
         if facts.needs_cluster_volumes and not stack.enter_context(try_lock(project.directory, alone=False)):
             raise TryLater(f"the cluster {survey.facts.name} is being deleted; try again when it is down")

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 import attrs
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Note
@@ -32,13 +32,13 @@ async def check_before_dependencies(
     """Raise CommandFailed by what the file says, before anything has changed."""
     needed = select_services(project.services, [one_off.name], options.no_deps)
     dependencies = {name: spec for name, spec in needed.items() if name != one_off.name}
-    moves_ports = uses_free_ports(context, options, project)
+    moves_ports = uses_free_ports(context.place, options, project)
     await _check(context, options, project, one_off, dependencies, moves_ports=moves_ports)
 
 
 async def check_settings(context: Context, options: UpOptions, project: LoadedProject, one_off: ServiceSpec) -> None:
     """Raise CommandFailed by the program's final settings, which have the moved ports and any manual changes."""
-    if shared_ports := await find_shared_ports(context, project, [one_off]):
+    if shared_ports := await find_shared_ports(context.place, context.machine, project, [one_off]):
         await _check(context, options, project, one_off, {}, moves_ports=project.ports is not None)
         for text in describe_shared_ports(shared_ports):
             context.out.show(Note(text))

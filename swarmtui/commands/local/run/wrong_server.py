@@ -9,7 +9,7 @@ import os
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, closing
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.local.run.connection_watch import ConnectionWatch
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
 from swarmtui.datadir.port_watchers import PortWatcher, run_watcher_name

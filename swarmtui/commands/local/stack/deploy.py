@@ -9,7 +9,8 @@ from swarmtui.commands.cluster.resources.secrets import withhold_secret_variable
 from swarmtui.commands.cluster.resources.volume_check import find_declared_volume_problems
 from swarmtui.commands.cluster.waiting.ending import AwaitedService, end_wait
 from swarmtui.commands.cluster.waiting.services import wait_for_services
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.apply.carry_out import apply_project
@@ -28,9 +29,9 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     file = attrs.evolve(file, services=await with_cluster_networks(context, file.services, stack))
     specs = file.services.values()
     cluster = context.cluster
-    network_problem = await find_network_problem(context, specs, cluster.manifest, stack)
+    network_problem = await find_network_problem(context.place, specs, cluster.manifest, stack)
     volume_problems, warnings = await find_declared_volume_problems(
-        context, specs, cluster.directory.parent, cluster.manifest
+        context.place, specs, cluster.directory.parent, cluster.manifest
     )
     volume_problems += find_changed_volume_names(cluster.directory, file, stack)
     if network_problem or volume_problems:

@@ -6,7 +6,8 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.cluster.services.port_ranges import refuse_port_conflicts
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.images.build import with_built_images
@@ -40,7 +41,7 @@ async def read_stack_file(context: Context, arguments: Arguments, stack: str) ->
     if not stack:
         refuse_project_files(cluster.manifest)
     cluster_project = None if stack else _select_own_files(context, arguments)
-    resolved = cluster_project or select_files(context, arguments)
+    resolved = cluster_project or select_files(context.place, context.machine, arguments)
     paths = resolved.paths
     directory = paths[0].parent
     name = cluster_name_for(directory.resolve().name)
@@ -114,9 +115,11 @@ def _select_own_files(context: Context, arguments: Arguments) -> ResolvedProject
     directory = context.cluster.directory
     if arguments.get_texts("compose_file"):
         return None
-    if not options.paths and not Surroundings(context, options.env_files).is_in_project_of(directory):
+    if not options.paths and not Surroundings(context.place, context.machine, options.env_files).is_in_project_of(
+        directory
+    ):
         return None
-    selection = select(context, Scope.PROJECT)
+    selection = select(context.place, context.machine, Scope.PROJECT)
     if not selection.files:
         return None
-    return resolve_project(context, selection, arguments.get_texts("profile"))
+    return resolve_project(context.place, context.machine, selection, arguments.get_texts("profile"))

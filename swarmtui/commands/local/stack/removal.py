@@ -10,7 +10,7 @@ from swarmtui.commands.cluster.resources.cluster_networks import KEY_PREFIX, ser
 from swarmtui.commands.cluster.resources.secrets import collect_rejection, value_store
 from swarmtui.commands.cluster.services.removal import remove_services
 from swarmtui.commands.cluster.waiting.stop_start import wait_until_stopped
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
@@ -27,23 +27,23 @@ def stack_services(stack: str, services: Iterable[Service]) -> list[Service]:
 
 
 async def remove_stacks(context: Context, stacks: Sequence[str], *, detach: bool) -> None:
-    await for_each(context, stacks, partial(_remove_stack, context, detach=detach))
+    await for_each(context.out, stacks, partial(_remove_stack, context, detach=detach))
 
 
 async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
     services = stack_services(stack, (await fetch(context, "service", consistent=True)).services)
     values = []
     for kind in KINDS:
-        stored_values = await value_store(context, kind).list()
+        stored_values = await value_store(context.cluster, kind).list()
         values += [(kind, value.name) for value in stored_values if stack_of(value.labels) == stack]
-    networks = [network for network in await stored_networks(context) if stack_of(network.labels) == stack]
+    networks = [network for network in await stored_networks(context.cluster) if stack_of(network.labels) == stack]
     if not services and not values and not networks:
         raise empty_stack_error(stack)
     await remove_services(context, services)
     refusals: list[str] = []
     for kind, name in values:
         with collect_rejection(refusals):  # a service outside the stack may use the secret or config
-            await value_store(context, kind).remove(name)
+            await value_store(context.cluster, kind).remove(name)
             context.out.show(Line(f"removed {kind} {name}"))
     if not refusals:
         with suppress(OSError):  # the variables then stay withheld

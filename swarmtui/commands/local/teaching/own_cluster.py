@@ -9,7 +9,7 @@ import attrs
 import trio
 
 from swarmtui.client.cluster import Cluster, connect_to
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Item
 from swarmtui.commands.local.apply.carry_out import apply_project

@@ -23,7 +23,7 @@ import trio
 from swarmtui.agent.task.other_user import allow_traversal
 from swarmtui.client.discovery import holds_cluster
 from swarmtui.client.errors import ClientError
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.local.down.deletion import delete_data
 from swarmtui.commands.local.down.plan import DownTarget, Rules

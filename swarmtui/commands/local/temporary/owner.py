@@ -12,9 +12,10 @@ import trio
 
 from swarmtui.client.errors import ClientError
 from swarmtui.client.start_protocol import OwnerFailed, StartReply, StartRequest, encode_reply
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.ports.moved.reservations import Reservations, open_reservations
 from swarmtui.commands.local.temporary.directory import temporary_directory
 from swarmtui.commands.local.temporary.project import IsolatedProject, read_isolated_project, start_project
@@ -37,7 +38,7 @@ def main(caller_pid: int) -> None:
     context = Context(out=CollectedOutput(), place=Place(None, Path.cwd(), os.environ), machine=ThisMachine())
     root = temporary_root()
     try:
-        project = read_isolated_project(context, request)
+        project = read_isolated_project(context.place, context.machine, request)
         with (
             open_reservations() as reservations,
             temporary_directory(context, root, for_other_users=project.switches_user) as base,

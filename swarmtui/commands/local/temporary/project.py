@@ -17,10 +17,11 @@ from swarmtui.client.start_protocol import Started, StartRequest, StartWarning
 from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
 from swarmtui.commands.cluster.services.port_ranges import refuse_port_conflicts
-from swarmtui.commands.framework.command import Context, ProjectOptions
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import CollectedOutput, Failure, Note
+from swarmtui.commands.framework.place import Place, ProjectOptions
 from swarmtui.commands.local.ports.moved.choose import choose_table, fixed_ports, reachable_ports
 from swarmtui.commands.local.ports.moved.reservations import Reservations
 from swarmtui.commands.local.temporary.allowed_data import describe_used_databases
@@ -52,6 +53,7 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.naming import cluster_name_for
 from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 PORT_WAIT_S = 120.0  # default wait for another test to release a fixed port
 
@@ -71,14 +73,14 @@ class IsolatedProject:
         return can_switch_user() and any(process.container_spec.user for process in processes)
 
 
-def read_isolated_project(context: Context, request: StartRequest) -> IsolatedProject:
+def read_isolated_project(place: Place, machine: Machine, request: StartRequest) -> IsolatedProject:
     """Read the project, ignoring its existing cluster. Raises CommandFailed."""
-    selection = select(context, Scope.FILES, ProjectOptions(request.files))
+    selection = select(place, machine, Scope.FILES, ProjectOptions(request.files))
     paths = selection.files
     if not paths:
         raise CommandFailed(f"{NO_PROJECT}; pass its path to swarmtui.start")
     project = paths[0].parent
-    resolved = resolve_project(context, selection, request.profiles, is_standalone=True)
+    resolved = resolve_project(place, machine, selection, request.profiles, is_standalone=True)
     choice = Choice(services=request.services, with_manual_jobs=True)
     file = read_project_files(resolved, choice, cluster_name_for(project.name), request.managers, request.workers)
     unstarted_ports = reachable_ports(read_unselected_services(resolved, file))
@@ -104,7 +106,7 @@ async def start_project(
     )
     file = project.file
     directory = project.paths[0].parent
-    await _reserve_fixed_ports(context, request, file, reservations)
+    await _reserve_fixed_ports(context.place, context.machine, request, file, reservations)
     dot_env = read_dot_env(directory, context.place.environment)[0]
     inherited = without_hidden_variables(file, {**context.place.environment, **dot_env})
     table = choose_table(file.services.values(), reservations.reserve_range, free_ports=request.free_ports)
@@ -118,7 +120,7 @@ async def start_project(
         replaced_ports={change.old: change.service for change in table.tcp_changes},
         unstarted_ports=project.unstarted_ports,
     )
-    await _check_sharing(context, request, sharing, warn)
+    await _check_sharing(context.place, context.machine, request, sharing, warn)
     for text, port in describe_old_ports_left(moved_file, table, inherited).items():
         if port not in request.accept_ports:
             warn(StartWarning(text, port))
@@ -130,12 +132,12 @@ async def start_project(
     try:
         deployment, plan = await prepare(context, options, loaded)
         with trio.CancelScope(shield=True):  # until the host has taken its lock, cleanup could not find it
-            await start_host(context, loaded.directory, options.timeout_s)
+            await start_host(context.machine, loaded.directory, options.timeout_s)
         await up_detached(context, deployment, plan)
         async with context.machine.connect(loaded.directory) as cluster:
             early_exits = await _describe_early_exits(attrs.evolve(context, connected_cluster=cluster))
     except (CommandFailed, ClientError) as error:
-        raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None
+        raise CommandFailed(await _describe_failure(context.machine, loaded, error, recorder)) from None
     return Started(
         directory=str(loaded.directory),
         fixed_ports=tuple(fixed_ports(file.services.values(), free_ports=request.free_ports)),
@@ -146,10 +148,10 @@ async def start_project(
 
 
 async def _check_sharing(
-    context: Context, request: StartRequest, plan: TemporaryPlan, warn: Callable[[StartWarning], None]
+    place: Place, machine: Machine, request: StartRequest, plan: TemporaryPlan, warn: Callable[[StartWarning], None]
 ) -> None:
     """Raise CommandFailed if a strict start would share data with other programs, and otherwise warn of that."""
-    shared = await list_shared(context, plan, request.accept_ports)
+    shared = await list_shared(place, machine, plan, request.accept_ports)
     if request.strict and shared.to_refuse:
         raise CommandFailed(describe_refusal(shared.to_refuse, request, plan))
     if not shared:
@@ -169,7 +171,7 @@ async def _describe_early_exits(context: Context) -> list[str]:
 
 
 async def _reserve_fixed_ports(
-    context: Context, request: StartRequest, file: ClusterFile, reservations: Reservations
+    place: Place, machine: Machine, request: StartRequest, file: ClusterFile, reservations: Reservations
 ) -> None:
     """Reserve the fixed ports, waiting for other tests that hold them. Ascending order prevents deadlocks."""
     deadline = time.monotonic() + (request.timeout_s or PORT_WAIT_S)
@@ -181,14 +183,14 @@ async def _reserve_fixed_ports(
     for port, service in sorted(needed_ports.items()):
         if not await reservations.reserve_when_free(port, deadline):
             holder = "another temporary cluster"
-        elif not await _becomes_free(context, port, file.services[service]):
-            holder = context.machine.find_port_holder(port).describe()
+        elif not await _becomes_free(place, port, file.services[service]):
+            holder = machine.find_port_holder(port).describe()
         else:
             continue
         raise CommandFailed(f"{service} needs port {port}, which is taken by {holder}; {advice}")
 
 
-async def _becomes_free(context: Context, port: int, spec: ServiceSpec) -> bool:
+async def _becomes_free(place: Place, port: int, spec: ServiceSpec) -> bool:
     """Whether the port is or soon becomes free. An engine in a VM may still hold it for the last test's container."""
 
     def is_free() -> bool:
@@ -197,12 +199,12 @@ async def _becomes_free(context: Context, port: int, spec: ServiceSpec) -> bool:
     if is_free():
         return True
     if spec.task_template.is_container:
-        await ask_engine(context, partial(wait_for_release, is_free=is_free))
+        await ask_engine(place, partial(wait_for_release, is_free=is_free))
     return is_free()
 
 
 async def _describe_failure(
-    context: Context, loaded: LoadedProject, error: ExpectedError, recorder: CollectedOutput
+    machine: Machine, loaded: LoadedProject, error: ExpectedError, recorder: CollectedOutput
 ) -> str:
     """Describe the failure without its advice, because the temporary cluster will be gone."""
     failures = [item.problem or item.text for item in recorder.items if isinstance(item, Failure)]
@@ -211,7 +213,7 @@ async def _describe_failure(
     lines += [f"note: {use}" for use in OldPortReader(loaded.directory).take()]
     if loaded.cluster_exists:
         with suppress(CommandFailed, ClientError):
-            async with context.machine.connect(loaded.directory) as cluster:
+            async with machine.connect(loaded.directory) as cluster:
                 lines += await last_output(cluster.tasks, _services_to_show(await cluster.tasks.list()))
     return "\n".join(lines)
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.ports.taken.port import dependents_of
 from swarmtui.commands.local.temporary.databases import reachable_databases
 from swarmtui.commands.local.temporary.old_port_holders import unguarded_listener
@@ -16,6 +16,7 @@ from swarmtui.commands.local.temporary.redis import spared_redis_files
 from swarmtui.objects.file_labels import reads_dot_env
 from swarmtui.objects.moved_ports.table import settings_with_local_ports
 from swarmtui.project.cluster_file import ClusterFile
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 WEB = "web"
 
@@ -61,13 +62,13 @@ class Shared:
         return bool(self.ports or self.databases)
 
 
-async def list_shared(context: Context, plan: TemporaryPlan, accepted_ports: Collection[int]) -> Shared:
+async def list_shared(place: Place, machine: Machine, plan: TemporaryPlan, accepted_ports: Collection[int]) -> Shared:
     """Return the databases and the other programs' ports that the tasks could reach, without the user's exceptions."""
     ports = []
     for number, reason in _reasons_to_use_ports(plan).items():
         if number in accepted_ports:
             continue
-        if listener := await unguarded_listener(context, number, plan.file, plan.directory):
+        if listener := await unguarded_listener(place, machine, number, plan.file, plan.directory):
             is_declared = number in plan.replaced_ports or number in plan.unstarted_ports
             problem = f"{reason}, which is taken by {listener}"
             ports.append(SharedPort(number, problem, is_declared, is_likely_used(number, plan)))

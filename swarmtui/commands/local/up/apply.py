@@ -16,10 +16,10 @@ from swarmtui.commands.cluster.waiting.last_lines import without_quoted_lines
 from swarmtui.commands.cluster.waiting.startup import StartupWait, fail_if_cluster_stopped
 from swarmtui.commands.cluster.waiting.stop_start import release_held_services
 from swarmtui.commands.cluster.waiting.up_progress import UpProgress
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
-from swarmtui.commands.framework.output import Failure, Note
+from swarmtui.commands.framework.output import Failure, Note, Output
 from swarmtui.commands.local.apply.applied import record_applied
 from swarmtui.commands.local.apply.carry_out import Rejections, apply_project
 from swarmtui.commands.local.apply.facts import read_snapshot
@@ -111,7 +111,7 @@ async def apply_and_wait(
                 move = partial(move_stored_ports, context, project.ports, was_running=deployment.was_running)
                 if await startup.retry_until_reachable(move):
                     tables = await read()
-            refused_count = _compare_settings(context, deployment, file, tables)
+            refused_count = _compare_settings(context.out, deployment, file, tables)
             timeout.deadline = math.inf  # it would leave the file half applied, and each step has its own limit
             rejections = await _apply_file(context, deployment, plan, file, tables)
             timeout.deadline = trio.current_time() + limit_s
@@ -183,7 +183,7 @@ async def _apply_file(
         is_restore=project.is_restore,
         was_running=deployment.was_running,
         reads_all_kept_files=_reads_all_kept_files(deployment),
-        remove_orphans=removes_orphans and may_remove_orphans(context, file, project.identity, tables.services),
+        remove_orphans=removes_orphans and may_remove_orphans(context.out, file, project.identity, tables.services),
         no_deps=options.no_deps,
         judges_edits=options.wait,
         reset=options.reset,
@@ -194,7 +194,7 @@ async def _apply_file(
 
     async def record_project(decisions: Sequence[ServiceDecision]) -> None:
         await prepare_cluster(context, options, project, DirectoryState.RUNNING, plan.once_accepted)
-        await declare_own_ports(context, project, options, tables.services, decisions)
+        await declare_own_ports(context.cluster, project, options, tables.services, decisions)
 
     apply = apply_with_free_port if is_demo(project) else apply_project
     return await apply(context, request, tables, record_project)
@@ -223,19 +223,19 @@ def _reads_all_kept_files(deployment: Deployment) -> bool:
     return {path.resolve() for path in kept_paths if path.exists()} <= {path.resolve() for path in project.paths}
 
 
-def _compare_settings(context: Context, deployment: Deployment, file: ClusterFile, tables: TableSnapshot) -> int:
+def _compare_settings(out: Output, deployment: Deployment, file: ClusterFile, tables: TableSnapshot) -> int:
     """Show where the file's settings and nodes differ from the cluster's, and return the number of errors."""
     for line in describe_node_differences(file, deployment.manifest, tables.nodes):
-        context.out.show(Note(line))
+        out.show(Note(line))
     # A limit that was changed by hand is not reported while the file has the one that the cluster began with.
     limits = (deployment.manifest.task_history_limit, *(cluster.task_history_limit for cluster in tables.clusters))
     if file.task_history_limit not in limits:
         update = f"swarmtui docker swarm update --task-history-limit {file.task_history_limit}"
-        context.out.show(Note(f"the file's task_history_limit differs from the cluster's; run: {update}"))
+        out.show(Note(f"the file's task_history_limit differs from the cluster's; run: {update}"))
     if not deployment.project.is_packaged:  # the built-in file changes with a release, and not by the user's hand
         for line in describe_tuning_differences(file, deployment.manifest):
-            context.out.show(Note(line))
+            out.show(Note(line))
     setting_errors = describe_setting_differences(file, deployment.manifest, deployment.project.is_second_file)
     for line in setting_errors:
-        context.out.show(Failure(line))
+        out.show(Failure(line))
     return len(setting_errors)

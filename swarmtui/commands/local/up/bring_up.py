@@ -11,8 +11,8 @@ import trio
 from msgspec.structs import replace
 
 from swarmtui.commands.cluster.resources.files_in_project import describe_files_in_project
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.options.up import UpOptions
@@ -26,12 +26,13 @@ from swarmtui.commands.local.up.file_options import with_up_options
 from swarmtui.commands.local.up.plan import UpPlan, plan_up
 from swarmtui.commands.workspace.loading.file_choice import load_with_chosen_files
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
-from swarmtui.commands.workspace.loading.shell import note_overridden_variables, save_first_shell
+from swarmtui.commands.workspace.loading.shell import describe_overridden_variables, save_first_shell
 from swarmtui.commands.workspace.selection.files import NO_PROJECT
 from swarmtui.commands.workspace.selection.project import explicit_selector
 from swarmtui.engine.one_writer import warning_texts
 from swarmtui.wire import codec
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
+lazy from swarmtui.commands.framework.machine_api import Machine
 lazy from swarmtui.commands.local.images.early_pulls import pull_before_nodes
 lazy from swarmtui.commands.local.up.apply import apply_and_wait
 lazy from swarmtui.commands.local.up.foreground import stay_in_foreground, stop_project
@@ -47,8 +48,8 @@ MAY_START = "the cluster may be starting; check it with: swarmtui status"
 
 async def bring_up(context: Context, options: UpOptions) -> OpenConsole | None:
     """Run `up`. In a terminal, return the console to open; the remaining steps then run in the background."""
-    project = load_with_chosen_files(context, options)
-    if options.wait and project.is_packaged and not explicit_selector(context):
+    project = load_with_chosen_files(context.place, context.machine, options)
+    if options.wait and project.is_packaged and not explicit_selector(context.place):
         advice = "run it in the project's directory, or start the demo with: swarmtui up -d"
         raise CommandFailed(f"{NO_PROJECT}, so --wait has nothing to judge", advice=advice)
     deployment, plan = await prepare(context, options, project)
@@ -63,7 +64,7 @@ async def bring_up(context: Context, options: UpOptions) -> OpenConsole | None:
 
 async def prepare(context: Context, options: UpOptions, project: LoadedProject) -> tuple[Deployment, UpPlan]:
     """Decide what to do, and carry out the steps before the host starts. Raises CommandFailed for a refusal."""
-    project = with_up_options(context, project, options)
+    project = with_up_options(context.machine, project, options)
     async with choosing_ports(context, options, project, starts_cluster=True) as project:
         return await _decide_and_prepare(context, options, project)
 
@@ -77,8 +78,11 @@ async def _decide_and_prepare(
     file_notes = project.file.notes if project.file is not None else ()
     for note in (*file_notes, *survey.notes):
         context.out.show(Note(note))
-    if not options.for_run:  # `run` says that of its own service
-        note_overridden_variables(context, project, project.services.values())
+    # `run` says that of its own service.
+    if not options.for_run and (
+        note := describe_overridden_variables(context.place, project, project.services.values())
+    ):
+        context.out.show(Note(note))
     with ExitStack() as locks:
         if plan.provides_images:  # a build can take minutes, after which the facts may be outdated
             project = await provide_project_images(context, options, project, locks)
@@ -155,7 +159,7 @@ async def _apply_project(context: Context, deployment: Deployment, plan: UpPlan,
     for warning in describe_files_in_project(deployment.project.directory):
         context.out.show(Note(warning))
     if deployment.project.has_containers:
-        for note in await describe_set_aside_containers(context, deployment.manifest.id):
+        for note in await describe_set_aside_containers(context.place, deployment.manifest.id):
             context.out.show(Note(note))
     if not failures and not deployment.manifest.is_temporary:
         await show_addresses(context, deployment.project)
@@ -170,8 +174,8 @@ async def _start_or_upgrade_host(context: Context, deployment: Deployment, plan:
     if was_running:  # there is no wait in which to preload
         await context.machine.ensure_host(directory, timeout_s)
     else:
-        save_first_shell(context, deployment.project)
-        await start_host(context, directory, timeout_s)
+        save_first_shell(context.place, context.machine, deployment.project)
+        await start_host(context.machine, directory, timeout_s)
     context.interrupted = STILL_RUNNING
     if plan.may_upgrade:
         await upgrade_if_older(context, directory, deployment.manifest.name, timeout_s)
@@ -179,9 +183,9 @@ async def _start_or_upgrade_host(context: Context, deployment: Deployment, plan:
         context.out.show(Note(why_not))
 
 
-async def start_host(context: Context, directory: Path, timeout_s: float) -> None:
+async def start_host(machine: Machine, directory: Path, timeout_s: float) -> None:
     """Start the host unless it is running, and wait until it listens."""
-    await gather(partial(context.machine.ensure_host, directory, timeout_s), _preload_next_step)
+    await gather(partial(machine.ensure_host, directory, timeout_s), _preload_next_step)
 
 
 async def _preload_next_step() -> None:

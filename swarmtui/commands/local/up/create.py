@@ -9,14 +9,14 @@ from msgspec import Struct, field
 from swarmtui.commands.cluster.resources.data_rules import record_data_rules
 from swarmtui.commands.cluster.resources.piped_env import record_piped_env
 from swarmtui.commands.cluster.resources.secrets import withhold_secret_variables
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import BuildFailed, CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
-from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.framework.output import Line, Note, Output
 from swarmtui.commands.local.ports.moved.option import record_port_table
 from swarmtui.commands.local.up.plan import DirectoryState, Prepare
-from swarmtui.commands.workspace.loading.file_choice import remember_project_files
+from swarmtui.commands.workspace.loading.file_choice import describe_dropped_files, remember_project_files
 from swarmtui.commands.workspace.loading.loaded_project import FormerCluster, LoadedProject
 from swarmtui.commands.workspace.loading.shell import replace_saved_shell
 from swarmtui.datadir.cluster_records import prune_records, remember_cluster
@@ -89,8 +89,10 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     directory = project.directory
     manifest = context.machine.manifest(directory)
     is_running = state is DirectoryState.RUNNING
-    record_port_table(context, project)
-    remember_project_files(context, options, project, is_new=not state.has_cluster)
+    record_port_table(context.machine, project)
+    if not options.for_run and (note := describe_dropped_files(context.place, context.machine, project)):
+        context.out.show(Note(note))
+    remember_project_files(context.machine, options, project, is_new=not state.has_cluster)
     _record_services_for_next_start(options, project, is_running, had_cluster=state.has_cluster)
     update_run_marker(directory, for_run=options.for_run, is_new=not is_running)
     if project.file is not None:
@@ -102,7 +104,7 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
             # before the host starts, because the services that the cluster already has may start at once.
             withhold_secret_variables(directory, project.file.sources, project.first_path)
     if is_running and not options.for_run:
-        replace_saved_shell(context, project)
+        replace_saved_shell(context.place, context.machine, project)
     has_compose_containers = any(is_compose_container(spec.task_template) for spec in project.services.values())
     if has_compose_containers and project.selection is not None:  # a temporary cluster has no selection
         with suppress(OSError):  # the user has been told that the directory is not writable
@@ -168,14 +170,14 @@ def _create_cluster(context: Context, project: LoadedProject) -> None:
     context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"
     if new_manifest is not None:
         context.out.show(Line(f"created cluster {_describe_cluster(new_manifest)}{_describe_source_backup(project)}"))
-        _warn_of_lost_secrets(context, project)
+        _warn_of_lost_secrets(context.out, project)
         prune_records(context.wall())
         return
     manifest = context.machine.manifest(project.directory)
     context.out.show(Line(f"found cluster {_describe_cluster(manifest)}; another swarmtui up has just created it"))
 
 
-def _warn_of_lost_secrets(context: Context, project: LoadedProject) -> None:
+def _warn_of_lost_secrets(out: Output, project: LoadedProject) -> None:
     """Warn about each secret that has no value in the backup, unless the project's file provides it again."""
     if project.backup is None:
         return
@@ -187,7 +189,7 @@ def _warn_of_lost_secrets(context: Context, project: LoadedProject) -> None:
     for name in project.backup.lost_secrets:
         if name not in provided_names:
             problem = f"secret {name} has no value because {cause}"
-            context.out.show(Note(f"{problem}; set it again with: swarmtui secret update {name} FILE"))
+            out.show(Note(f"{problem}; set it again with: swarmtui secret update {name} FILE"))
 
 
 def _describe_cluster(manifest: Manifest) -> str:

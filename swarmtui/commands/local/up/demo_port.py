@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.cluster.waiting.polling import Poller
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.apply.carry_out import RecordProject, Rejections, apply_project
 from swarmtui.commands.local.apply.facts import read_snapshot
@@ -19,6 +19,7 @@ from swarmtui.commands.local.apply.inputs import ApplyRequest
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
 from swarmtui.objects.renewal import NO_RENEWAL
 from swarmtui.objects.specs import EndpointSpec
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 PORTS_TRIED_MAX = 200
 LISTEN_LIMIT_S = 5.0  # time for the host to try to bind a port
@@ -55,7 +56,7 @@ async def apply_with_free_port(
     if earlier_ports and usual_port <= earlier_ports[0] <= last_port:
         port = earlier_ports[0]
     else:
-        port = await _next_free_port(context, usual_port, last_port)
+        port = await _next_free_port(context.machine, usual_port, last_port)
     async for _ in Poller():
         moved_spec = attrs.evolve(spec, endpoint_spec=EndpointSpec((attrs.evolve(config, published_port=port),)))
         file = attrs.evolve(request.file, services={**services, spec.name: moved_spec})
@@ -64,7 +65,7 @@ async def apply_with_free_port(
             return rejections
         if not await _is_port_taken(context, port):
             break
-        port = await _next_free_port(context, port + 1, last_port)
+        port = await _next_free_port(context.machine, port + 1, last_port)
         request = replace(request, recreate=NO_RENEWAL)
         tables = await read_snapshot(context, file)
     if port != usual_port:
@@ -72,8 +73,8 @@ async def apply_with_free_port(
     return rejections
 
 
-async def _next_free_port(context: Context, port: int, last_port: int) -> int:
-    while port < last_port and await context.machine.is_port_open(port):
+async def _next_free_port(machine: Machine, port: int, last_port: int) -> int:
+    while port < last_port and await machine.is_port_open(port):
         port += 1
     return port
 

@@ -10,7 +10,7 @@ import attrs
 from swarmtui.agent.containers.data_uses import find_data_uses
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.up.checkouts import Checkout
 from swarmtui.commands.local.up.plan import DirectoryState
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
@@ -24,6 +24,7 @@ from swarmtui.engine.named_volumes import find_volume, is_named_volume
 from swarmtui.engine.one_writer import DataUse
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 HOW_TO_USE = "to use one, set its `name` under the top-level `volumes`"
 
@@ -45,15 +46,15 @@ def first_node_environment(project: LoadedProject, manifest: Manifest) -> TaskEn
 
 
 async def read_data_uses(
-    context: Context, project: LoadedProject, manifest: Manifest, shared: SharedVolumes
+    place: Place, project: LoadedProject, manifest: Manifest, shared: SharedVolumes
 ) -> list[DataUse]:
     """Return other containers' mounts of the project's volumes and directories."""
     specs = _container_specs(project.services.values())
     env = first_node_environment(project, manifest)
-    return await ask_engine(context, lambda engine: find_data_uses(engine, specs, env, shared)) or []
+    return await ask_engine(place, lambda engine: find_data_uses(engine, specs, env, shared)) or []
 
 
-async def with_compose_history(context: Context, checkout: Checkout, name: str, base: Path) -> Checkout:
+async def with_compose_history(place: Place, checkout: Checkout, name: str, base: Path) -> Checkout:
     """Add what Compose's containers and volumes show about the directory in which it ran this project."""
 
     async def ask(engine: Engine) -> Checkout:
@@ -77,10 +78,10 @@ async def with_compose_history(context: Context, checkout: Checkout, name: str, 
             younger_than_volumes_s=younger_than_volumes_s,
         )
 
-    return await ask_engine(context, ask) or checkout
+    return await ask_engine(place, ask) or checkout
 
 
-async def list_compose_volumes(context: Context, project: LoadedProject, manifest: Manifest) -> list[str]:
+async def list_compose_volumes(place: Place, project: LoadedProject, manifest: Manifest) -> list[str]:
     """Name the project's own volumes that Docker Compose has created. One with a `name` may be shared."""
 
     async def ask(engine: Engine) -> list[str]:
@@ -88,11 +89,11 @@ async def list_compose_volumes(context: Context, project: LoadedProject, manifes
         volumes = [await find_volume(engine, mount, manifest) for mount in mounts]
         return [volume.name for volume in volumes if volume.owner is Owner.COMPOSE]
 
-    return await ask_engine(context, ask) or []
+    return await ask_engine(place, ask) or []
 
 
 async def describe_existing_data(
-    context: Context, project: LoadedProject, manifest: Manifest, state: DirectoryState
+    place: Place, machine: Machine, project: LoadedProject, manifest: Manifest, state: DirectoryState
 ) -> list[str]:
     """Return notes on the volumes that exist already: those that the cluster takes over, and those that it leaves."""
 
@@ -106,16 +107,16 @@ async def describe_existing_data(
         if earlier_volumes and state is DirectoryState.DELETED:
             notes.append(f"using the volumes of this directory's earlier cluster: {', '.join(earlier_volumes)}")
         if not state.has_cluster:
-            notes += await _orphan_volume_notes(context, engine, manifest)
+            notes += await _orphan_volume_notes(machine, engine, manifest)
             notes += await _anonymous_volume_notes(engine, manifest)
         return notes
 
-    return await ask_engine(context, ask) or []
+    return await ask_engine(place, ask) or []
 
 
-async def _orphan_volume_notes(context: Context, engine: Engine, manifest: Manifest) -> list[str]:
+async def _orphan_volume_notes(machine: Machine, engine: Engine, manifest: Manifest) -> list[str]:
     """Report volumes left by an unregistered cluster of the same name, which may have been moved and not deleted."""
-    known_ids = {manifest.id[:8], *(cluster.id[:8] for cluster in context.machine.clusters())}
+    known_ids = {manifest.id[:8], *(cluster.id[:8] for cluster in machine.clusters())}
     pattern = re.compile(rf"{re.escape(manifest.name)}-([a-z0-9]{{8}})_.+")
     orphans = []
     for volume in await engine.list_volumes({}):

@@ -9,8 +9,9 @@ from swarmtui.commands.cluster.resources.data_rules import find_changed_volume_n
 from swarmtui.commands.cluster.resources.network_check import find_network_problem
 from swarmtui.commands.cluster.resources.volume_check import find_declared_volume_problems
 from swarmtui.commands.cluster.waiting.polling import POLL_S
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.options.up import UpOptions
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.ports.facts import read_port_facts
 from swarmtui.commands.local.up.checkouts import Checkout, gets_compose_volumes
 from swarmtui.commands.local.up.hints import inactive_venv_note
@@ -32,6 +33,7 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.stated_name import compose_name
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.git import in_main_worktree
+lazy from swarmtui.commands.framework.machine_api import Machine
 lazy from swarmtui.commands.local.ports import shared_networks
 lazy from swarmtui.commands.local.up import engine_facts
 lazy from swarmtui.commands.local.up.engine_facts import list_compose_volumes, with_compose_history
@@ -50,7 +52,7 @@ class DataSurvey:
 
 async def read_up_facts(context: Context, options: UpOptions, project: LoadedProject) -> tuple[UpFacts, DataSurvey]:
     state, host_version = await _ask_host(context, project)
-    survey = await survey_data(context, project, state)
+    survey = await survey_data(context.place, context.machine, project, state)
     is_running = state is DirectoryState.RUNNING
     permission_problem = ""
     if state.has_cluster and not os.access(project.directory, os.W_OK):
@@ -65,7 +67,9 @@ async def read_up_facts(context: Context, options: UpOptions, project: LoadedPro
         permission_problem=permission_problem,
         port_problem=ports.problem,
     )
-    earlier_cluster_base = earlier_cluster_beside_target(context, project.first_path) if project.first_path else None
+    earlier_cluster_base = (
+        earlier_cluster_beside_target(context.machine, project.first_path) if project.first_path else None
+    )
     hints = []
     if earlier_cluster_base:
         hints.append(
@@ -90,7 +94,7 @@ async def read_state(context: Context, project: LoadedProject) -> DirectoryState
     former = project.former_cluster
     if former is None and not project.cluster_exists:
         former = next(iter(former_clusters(project.base)), None)
-    has_ended = former is None or await wait_until_ended(context, former, project.directory)
+    has_ended = former is None or await wait_until_ended(context.out, former, project.directory)
     if project.cluster_exists:  # checked last, because another `up` may have created it meanwhile
         return DirectoryState.RUNNING if context.machine.is_running(project.directory) else DirectoryState.STOPPED
     if not has_ended:
@@ -119,14 +123,14 @@ async def _ask_host(context: Context, project: LoadedProject) -> tuple[Directory
     return state, None
 
 
-async def survey_data(context: Context, project: LoadedProject, state: DirectoryState) -> DataSurvey:
+async def survey_data(place: Place, machine: Machine, project: LoadedProject, state: DirectoryState) -> DataSurvey:
     """Look at the volumes, directories and networks that the project's services would use.
 
     An engine that does not answer yields no facts. Each task then makes the same checks when it starts.
     """
     if state is DirectoryState.NO_CLUSTER:
-        project = await _with_compose_volumes_decided(context, project)
-    manifest = _manifest_after_creation(context, project, state)
+        project = await _with_compose_volumes_decided(place, machine, project)
+    manifest = _manifest_after_creation(machine, project, state)
     file = project.file
     rename_problems = find_changed_volume_names(project.directory, file) if file is not None else []
     facts = DataFacts(name=manifest.name, state=state, identity=project.identity, missing=tuple(rename_problems))
@@ -136,13 +140,13 @@ async def survey_data(context: Context, project: LoadedProject, state: Directory
     services = file.services.values()
     is_running = state is DirectoryState.RUNNING
     has_networks = is_running or keeps_containers(project.directory)
-    network_problem = await find_network_problem(context, services, manifest if has_networks else None)
-    volume_problems, warnings = await find_declared_volume_problems(context, services, project.base, manifest)
-    warnings += await shared_networks.describe_shared_networks(context, project)
-    uses = await engine_facts.read_data_uses(context, project, manifest, shared_volumes_of(file))
+    network_problem = await find_network_problem(place, services, manifest if has_networks else None)
+    volume_problems, warnings = await find_declared_volume_problems(place, services, project.base, manifest)
+    warnings += await shared_networks.describe_shared_networks(place, project)
+    uses = await engine_facts.read_data_uses(place, project, manifest, shared_volumes_of(file))
     existing_data_notes = []
     if not is_running:
-        existing_data_notes = await engine_facts.describe_existing_data(context, project, manifest, state)
+        existing_data_notes = await engine_facts.describe_existing_data(place, machine, project, manifest, state)
     problems = (network_problem, *volume_problems, *rename_problems)
     facts = attrs.evolve(facts, uses=tuple(uses), missing=tuple(filter(None, problems)))
     return DataSurvey(facts, project, (*notes, *warnings, *existing_data_notes, *warning_texts(uses)))
@@ -154,12 +158,12 @@ async def find_compose_volumes(context: Context, project: LoadedProject) -> list
         return []
     state = await read_state(context, project)
     if state is DirectoryState.NO_CLUSTER:
-        project = await _with_compose_volumes_decided(context, project)
-    manifest = _manifest_after_creation(context, project, state)
-    return await list_compose_volumes(context, project, manifest) if manifest.uses_compose_volumes else []
+        project = await _with_compose_volumes_decided(context.place, context.machine, project)
+    manifest = _manifest_after_creation(context.machine, project, state)
+    return await list_compose_volumes(context.place, project, manifest) if manifest.uses_compose_volumes else []
 
 
-def _manifest_after_creation(context: Context, project: LoadedProject, state: DirectoryState) -> Manifest:
+def _manifest_after_creation(machine: Machine, project: LoadedProject, state: DirectoryState) -> Manifest:
     """Return the cluster's manifest, or a stand-in for the one that it will have once it is created.
 
     The stand-in has only what the names of volumes depend on. Its ID is empty and so matches no volume's label, unless
@@ -167,7 +171,7 @@ def _manifest_after_creation(context: Context, project: LoadedProject, state: Di
     """
     file = project.settings
     if state.has_cluster or file is None:
-        return context.machine.manifest(project.directory)
+        return machine.manifest(project.directory)
     planned = Manifest(
         id="",
         name=file.name,
@@ -183,32 +187,32 @@ def _manifest_after_creation(context: Context, project: LoadedProject, state: Di
     return project.former_cluster.continued_by(planned) if project.former_cluster is not None else planned
 
 
-async def _with_compose_volumes_decided(context: Context, project: LoadedProject) -> LoadedProject:
+async def _with_compose_volumes_decided(place: Place, machine: Machine, project: LoadedProject) -> LoadedProject:
     """Return the project with a file that says whether its new cluster uses Compose's volumes (see `checkouts`)."""
     file = project.file
     if file is None or not file.compose_project or project.backup is not None:
         return project
-    manifests = (context.machine.manifest(cluster.directory) for cluster in context.machine.clusters())
+    manifests = (machine.manifest(cluster.directory) for cluster in machine.clusters())
     checkout = Checkout(
         are_volumes_taken=any(
             manifest.uses_compose_volumes and manifest.compose_project == file.compose_project for manifest in manifests
         ),
-        is_linked_worktree=_name_in_main_worktree(context, project) == file.compose_project,
+        is_linked_worktree=_name_in_main_worktree(place, machine, project) == file.compose_project,
     )
     if project.has_containers:
-        checkout = await with_compose_history(context, checkout, file.compose_project, project.base)
+        checkout = await with_compose_history(place, checkout, file.compose_project, project.base)
     gets_volumes = gets_compose_volumes(checkout)
     is_linked = checkout.is_linked_worktree and not gets_volumes
     return project.with_file(attrs.evolve(file, uses_compose_volumes=gets_volumes, is_linked_worktree=is_linked))
 
 
-def _name_in_main_worktree(context: Context, project: LoadedProject) -> str | None:
+def _name_in_main_worktree(place: Place, machine: Machine, project: LoadedProject) -> str | None:
     """Return the name that the same files give the project in Git's main worktree, if this is a linked one."""
     main_worktree = in_main_worktree(project.base)
-    if main_worktree is None or context.place.project.name:
+    if main_worktree is None or place.project.name:
         return None
     files = tuple(main_worktree / os.path.relpath(path, project.base) for path in project.paths)
-    stated = stated_name(context, Selection(main_worktree / DIRECTORY_NAME, files))
+    stated = stated_name(place, machine, Selection(main_worktree / DIRECTORY_NAME, files))
     return compose_name(stated.name if stated is not None else main_worktree.name)
 
 

@@ -3,7 +3,6 @@
 import attrs
 
 from swarmtui.commands.cluster.services.port_ranges import refuse_port_conflicts
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.options.service import scaled_spec
 from swarmtui.commands.framework.options.up import UpOptions
@@ -13,14 +12,15 @@ from swarmtui.commands.workspace.loading.timing import with_timing_profile
 from swarmtui.objects.specs import replicas_of
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.project.compose.pre_start import why_unusable
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 
-def with_up_options(context: Context, project: LoadedProject, options: UpOptions) -> LoadedProject:
+def with_up_options(machine: Machine, project: LoadedProject, options: UpOptions) -> LoadedProject:
     """Return the project as `up` is to start it. Raises CommandFailed if the options or its ports are invalid."""
     _check_service_names(project, options)
     project = _with_scale(project, options)
     _refuse_lost_steps(project)
-    manifest = context.machine.manifest(project.directory) if project.cluster_exists else None
+    manifest = machine.manifest(project.directory) if project.cluster_exists else None
     file = with_timing_profile(project.file, options.timing, manifest, project.is_second_file)
     if file is None:
         return project

@@ -12,7 +12,8 @@ from swarmtui.commands.cluster.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.commands.cluster.query.targets import TargetKind
 from swarmtui.commands.cluster.waiting.polling import Poller
 from swarmtui.commands.cluster.waiting.task_exits import ExitWatcher
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output, cluster_line
@@ -23,6 +24,7 @@ from swarmtui.commands.machine.shutdown import down_line, stop_cluster
 from swarmtui.datadir.layout import Layout
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
+lazy from swarmtui.commands.framework.machine_api import Machine
 lazy from swarmtui.commands.local.watch.actions import watch_project
 
 LOG_RETRY_S = 1.0  # delay before reopening the log stream
@@ -167,7 +169,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
                         signals.start_soon(watch_signals, hangups)
                     await stopping.wait()
                     nursery.start_soon(end_run, nursery)
-                    await _wait_until_safe_to_interrupt(context, directory)
+                    await _wait_until_safe_to_interrupt(context.machine, directory)
                     signals.cancel_scope.cancel()
         # The result comes only now, because the cancelled nursery prints the lines that it has held back.
         failures = [failure] if exit_code else []
@@ -176,7 +178,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
         raise SomeFailed(exit_code)
 
 
-async def _wait_until_safe_to_interrupt(context: Context, directory: Path) -> None:
+async def _wait_until_safe_to_interrupt(machine: Machine, directory: Path) -> None:
     """Wait until the host has the shutdown request, so that another signal cannot leave the cluster running.
 
     One Ctrl-C may arrive twice: from the terminal, and a moment later from a parent that passes it on, as npm does.
@@ -184,7 +186,7 @@ async def _wait_until_safe_to_interrupt(context: Context, directory: Path) -> No
     await trio.sleep(REPEATED_SIGNAL_S)
     with trio.move_on_after(REQUEST_WAIT_MAX_S):
         async for _ in Poller():
-            if FollowedHost(context.machine, directory).state() is HostState.STOPPING:
+            if FollowedHost(machine, directory).state() is HostState.STOPPING:
                 return
 
 

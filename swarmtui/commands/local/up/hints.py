@@ -8,7 +8,7 @@ from pathlib import Path
 
 from swarmtui.agent.task.programs import find_changed_programs, lasting_path
 from swarmtui.commands.cluster.query.views import TableSnapshot
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.apply.outdated_processes import read_running_processes
@@ -44,7 +44,7 @@ def check_virtual_environment(context: Context, deployment: Deployment, tables: 
     services = {name: spec for name, spec in project.services.items() if not spec.task_template.is_container}
     base = project.env_file.parent
     path = lasting_path({**shell, **read_dot_env(base, shell)[0]}) if services else ""
-    for task, inherited in read_running_processes(context, tables.tasks):
+    for task, inherited in read_running_processes(context.cluster, tables.tasks):
         if task.service_name not in services:
             continue
         for programs in inherited.path.split(os.pathsep):

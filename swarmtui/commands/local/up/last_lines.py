@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Sequence
 
 from swarmtui.commands.cluster.waiting.last_lines import OUTSIDE_KINDS, declares_secrets, show_last_lines
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.local.up.create import Deployment
 from swarmtui.health.quoted_tasks import has_failed
 from swarmtui.health.troubles import Trouble, TroubleKind

@@ -3,7 +3,6 @@
 from collections.abc import Iterable
 
 from swarmtui.client.routing.host import COMMAND_TIMEOUT_S
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.local.apply.steps import Action, ServiceDecision
 from swarmtui.commands.local.ports.declared import read_declared_ports
@@ -11,10 +10,11 @@ from swarmtui.commands.workspace.loading.loaded_project import LoadedProject, Se
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import replicas_of
 from swarmtui.wire.host_calls import DeclarePorts
+lazy from swarmtui.client.cluster import Cluster
 
 
 async def declare_own_ports(
-    context: Context,
+    cluster: Cluster,
     project: LoadedProject,
     options: UpOptions,
     stored: Iterable[Service],
@@ -26,7 +26,7 @@ async def declare_own_ports(
     call = DeclarePorts(
         tuple(read_declared_ports(project, options)), tuple(planned_without_replicas(stored, decisions))
     )
-    await context.cluster.host.ask(call, COMMAND_TIMEOUT_S)
+    await cluster.host.ask(call, COMMAND_TIMEOUT_S)
 
 
 def planned_without_replicas(stored: Iterable[Service], decisions: Iterable[ServiceDecision]) -> list[str]:

@@ -10,7 +10,7 @@ from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.cluster.waiting.cluster import HealthOutcome
 from swarmtui.commands.cluster.waiting.ending import describe_ports, describe_success
 from swarmtui.commands.cluster.waiting.last_lines import without_quoted_lines
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.output import Failure, Line, Note, Output, cluster_line
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject

@@ -3,14 +3,14 @@
 from functools import partial
 
 from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, SERVICE
 from swarmtui.engine.stopped_names import container_name, is_set_aside
 
 
-async def describe_set_aside_containers(context: Context, cluster_id: str) -> list[str]:
-    return await ask_engine(context, partial(_describe, cluster_id)) or []
+async def describe_set_aside_containers(place: Place, cluster_id: str) -> list[str]:
+    return await ask_engine(place, partial(_describe, cluster_id)) or []
 
 
 async def _describe(cluster_id: str, engine: Engine) -> list[str]:

@@ -15,7 +15,7 @@ from swarmtui.commands.cluster.waiting.last_lines import (
     show_last_lines,
     without_quoted_lines,
 )
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.local.apply.retries import remember_verdict
 from swarmtui.commands.local.apply.unapplied import find_unapplied
@@ -35,7 +35,7 @@ async def show_status_once_working(
     context: Context, names: Sequence[str], began_at: float, limit_s: float, *, is_limit_stated: bool
 ) -> None:
     """Wait for the verdict, and print the result. Raises CommandFailed unless the services work."""
-    if describe_other_checkout(context, context.cluster.directory):
+    if describe_other_checkout(context.place, context.cluster.directory):
         raise TryLater("another checkout's cluster does not run this code")
     request = WorkingRequest(
         names=names,
@@ -50,7 +50,7 @@ async def show_status_once_working(
     failed_names = {finding.service.name for finding in outcome.failed}
     await remember_verdict(context, [finding.service.name for finding in outcome.findings], failed_names)
     troubles = [finding.trouble for finding in outcome.findings if finding.trouble is not None]
-    status = await build_status(context, *await poll_status(context), troubles, told_elsewhere=failed_names)
+    status = await build_status(context, *await poll_status(context.cluster), troubles, told_elsewhere=failed_names)
     text = status.text if outcome.failure else f"{status.text}\n\n{_describe_success(outcome.findings)}"
     context.out.show(replace(status, value={**status.value, "wait": _verdict_json(outcome)}, text=text))
     if outcome.failure:
@@ -127,8 +127,12 @@ def _with_mounted_secrets(context: Context, services: Collection[Service]) -> se
         return names
     cluster = context.cluster
     try:
-        selection = select_files_of(context, cluster.directory)
-        file = read_cluster_project(context, selection, cluster.manifest) if selection.files else None
+        selection = select_files_of(context.place, context.machine, cluster.directory)
+        file = (
+            read_cluster_project(context.place, context.machine, selection, cluster.manifest)
+            if selection.files
+            else None
+        )
     except ExpectedError:
         return names
     return {name for name in names if declares_secrets(file, name)}

@@ -8,7 +8,7 @@ from contextlib import aclosing, suppress
 
 import attrs
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.deleted_cluster import remove_leftovers
 from swarmtui.datadir.cluster_records import ClusterRecord
@@ -31,7 +31,7 @@ async def take_back_volumes(context: Context, former: ClusterRecord, *, has_cont
                     raise CommandFailed(f"cannot look for the volumes of the earlier cluster: {reason}") from None
         else:
             names += [volume["Name"] for volume in sorted(volumes, key=lambda volume: volume.get("CreatedAt") or "")]
-    await remove_leftovers(context, former, keeps_files=True)
+    await remove_leftovers(context.out, former, keeps_files=True)
     # A slot has several volumes for one path if `up -V` renewed it, or if its service was removed and created again.
     # `names` has the newest last, so that one is chosen. `adopted` maps each volume's name to the key of its slot.
     slots_by_name = {name: parse_slot_volume(former.adopted.get(name, name), former.manifest) for name in names}

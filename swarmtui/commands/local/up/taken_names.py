@@ -8,7 +8,7 @@ import attrs
 from swarmtui.agent.containers.volumes import create_volume, engine_mount
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.up.engine_facts import first_node_environment, named_mounts
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject, SelectedFiles
@@ -42,7 +42,7 @@ async def claim_names(context: Context, project: LoadedProject, *, was_running: 
         notes.extend(await _container_name_notes(engine, manifest, services))
 
     with suppress(OSError):
-        await ask_engine(context, claim)
+        await ask_engine(context.place, claim)
     for note in notes:
         context.out.show(Note(note))
 

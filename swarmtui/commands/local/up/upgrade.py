@@ -6,7 +6,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.cluster.query.views import fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.local.up.plan import version_refusal

@@ -7,8 +7,8 @@ from msgspec.structs import replace
 from swarmtui.client.verdict.wait import WorkingRequest
 from swarmtui.commands.cluster.waiting.cluster import HealthOutcome
 from swarmtui.commands.cluster.waiting.cluster_poll import poll_cluster
-from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.output import Failure, Line, Note
+from swarmtui.commands.framework.context import Context
+from swarmtui.commands.framework.output import Failure, Line, Note, Output
 from swarmtui.commands.local.up.status_wait import describe_unseen, is_caused_by_running_task, show_output_of_findings
 from swarmtui.health.notes import find_notes
 from swarmtui.health.working import Finding
@@ -28,7 +28,7 @@ async def with_verdict(context: Context, outcome: HealthOutcome, request: Workin
     is_temporary = context.cluster.manifest.is_temporary  # the error of `swarmtui.start` has the output
     quoted_lines = [] if is_temporary else await show_output_of_findings(context, verdict.failed)
     poll, host = await poll_cluster(context)
-    _advise_restarts(context, verdict.failed, filter(request.may_have_old_code, poll.tables.tasks))
+    _advise_restarts(context.out, verdict.failed, filter(request.may_have_old_code, poll.tables.tasks))
     troubles = [finding.trouble for finding in verdict.findings if finding.trouble is not None]
     still_closed = {ports.closed for ports in host.task_ports or ()} if host is not None else set()
     return replace(
@@ -43,11 +43,11 @@ async def with_verdict(context: Context, outcome: HealthOutcome, request: Workin
     )
 
 
-def _advise_restarts(context: Context, failed: Sequence[Finding], earlier_tasks: Iterable[Task]) -> None:
+def _advise_restarts(out: Output, failed: Sequence[Finding], earlier_tasks: Iterable[Task]) -> None:
     """A task that ran before this `up` may lack a reloader, or have one that has missed the repair."""
     left_running = {task.service_name for task in earlier_tasks if is_running(task)}
     for finding in filter(is_caused_by_running_task, failed):
         name = finding.service.name
         if name in left_running:
             advice = f"unless it is still starting, try: swarmtui restart {name}"
-            context.out.show(Note(f"{name} was left running; {advice}"))
+            out.show(Note(f"{name} was left running; {advice}"))

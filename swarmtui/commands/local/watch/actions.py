@@ -9,7 +9,8 @@ import trio
 
 from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.cluster.waiting.polling import Poller
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Note
@@ -47,7 +48,7 @@ NO_RULES = 'no service has files to watch; add `develop: {watch: [src]}` (in TOM
 
 async def wait_for_project(context: Context, arguments: Arguments) -> None:
     """Wait until the project's cluster runs, because scripts start `watch --no-up` beside `up`."""
-    project = load_project(context, UpOptions.from_arguments(arguments))
+    project = load_project(context.place, context.machine, UpOptions.from_arguments(arguments))
     directory = project.directory
     if not project.paths or context.machine.is_running(directory):
         return
@@ -59,7 +60,7 @@ async def wait_for_project(context: Context, arguments: Arguments) -> None:
 
 async def watch_project(context: Context, options: UpOptions, on_edit: EditListener = lambda step: None) -> None:
     """Watch the project's files until cancelled. Raises CommandFailed if there is nothing to watch."""
-    project = load_project(context, options)
+    project = load_project(context.place, context.machine, options)
     if project.file is None or project.first_path is None:
         raise CommandFailed("no project to watch in this directory or its parents; specify one with -f")
     names = options.names or tuple(project.file.services)
@@ -222,7 +223,7 @@ async def _rebuild_and_restart(
             existing = existing_files(synced)
             if not are_copied or existing != synced:
                 report.rebuilding()
-                async with building(context, [with_default_tag(build.image)]):
+                async with building(context.out, [with_default_tag(build.image)]):
                     image_id = await build_and_record(context, name, build, base)
                 await record_synced_files(context, name, existing, replace=True)
         old_ids = await reports.before_restart(name)

@@ -16,8 +16,9 @@ import attrs
 from swarmtui.commands.cluster.query.targets import find_service, node_names
 from swarmtui.commands.cluster.query.views import fetch, fetch_view
 from swarmtui.commands.cluster.services.renew import change_and_renew
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exec_variables, image_id, run_docker
@@ -103,7 +104,7 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
                     deleted_paths = await paths_to_delete(engine, surroundings.container, deleted_paths, mounts)
         except CommandFailed:
             # Restore the old list of synced files, or the same copy would fail whenever a container starts.
-            if await _is_running(context, docker, surroundings.container):
+            if await _is_running(context.place, docker, surroundings.container):
                 await record_synced_files(context, name, earlier_files, replace=True)
             raise
         # Delete after copying, so that the copy happens even if the image has no `rm`.
@@ -119,7 +120,9 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
     if earlier_files.keys() & deleted_places:
         # A file that was copied earlier has been deleted, but nothing can be deleted in a stopped container. So the
         # next task must get a new container.
-        await change_and_renew(context, find_service(name, view.services), with_pending_status, Renewal.of([name]))
+        await change_and_renew(
+            context.cluster, find_service(name, view.services), with_pending_status, Renewal.of([name])
+        )
     return len(tasks)
 
 
@@ -149,9 +152,9 @@ async def _run_rule_command(context: Context, docker: tuple[str, ...], container
     await _run_command(context, (*docker, "exec", *rule.exec_flags, *options, container, *rule.command))
 
 
-async def _is_running(context: Context, docker: tuple[str, ...], container: str) -> bool:
+async def _is_running(place: Place, docker: tuple[str, ...], container: str) -> bool:
     command = (*docker, "inspect", "--format", "{{.State.Running}}", container)
-    result = await run_docker(context.place.environment, command, capture_stdout=True, stderr=subprocess.DEVNULL)
+    result = await run_docker(place.environment, command, capture_stdout=True, stderr=subprocess.DEVNULL)
     return result.stdout.strip() == b"true"
 
 

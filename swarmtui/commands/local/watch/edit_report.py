@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Failure, Line
 from swarmtui.commands.framework.up_behind_console import EditListener
 from swarmtui.objects.edits import EditStage, EditStep

@@ -7,7 +7,7 @@ import trio
 
 from swarmtui.client.health import last_output
 from swarmtui.commands.cluster.query.views import fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Failure, Note
 from swarmtui.objects.causes import why_unhealthy
 from swarmtui.objects.health import is_unhealthy

@@ -10,5 +10,4 @@ inherited        the variables that processes get from the shell and `.env`
 shell            saves the variables from which the processes start
 timing           `up --timing`
 temporary_rules  refuses files that would lead a test to the development cluster's data
-project_config   `config`, which prints the project
 """

@@ -13,10 +13,9 @@ from pathlib import Path
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.workspace.loading.file_rules import UndoneFiles, files_to_keep, find_undone_files
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject, SelectedFiles
@@ -33,51 +32,56 @@ from swarmtui.datadir.markers.given.file import read_given, read_kept_files, set
 from swarmtui.datadir.markers.given.record import KeptFiles, LatestUp
 from swarmtui.datadir.markers.kept_containers import keeps_containers
 from swarmtui.project.file_text import is_yaml
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 _NO_FILE = Path(os.devnull)
 
 
-def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProject:
+def load_with_chosen_files(place: Place, machine: Machine, options: UpOptions) -> LoadedProject:
     """Like `load_project`, but raise CommandFailed if that would read other files than it appears to."""
-    project = load_project(context, options)
+    project = load_project(place, machine, options)
     refuse_project_files(project.existing_cluster)
-    if project.selection is not None and _returns_to_defaults(context, project, project.selection):
+    if project.selection is not None and _returns_to_defaults(place, machine, project, project.selection):
         defaults = project.selection.defaults
-        env_files = options.env_file or tuple(map(str, _env_files_to_name(context, defaults[0])))
-        project = load_project(context, attrs.evolve(options, file=tuple(map(str, defaults)), env_file=env_files))
-    _refuse_other_kept_files(context, project, options.typed)
+        env_files = options.env_file or tuple(map(str, _env_files_to_name(place, machine, defaults[0])))
+        project = load_project(
+            place, machine, attrs.evolve(options, file=tuple(map(str, defaults)), env_file=env_files)
+        )
+    _refuse_other_kept_files(place, machine, project, options.typed)
     return project
 
 
-def _returns_to_defaults(context: Context, project: LoadedProject, selection: Selection) -> bool:
+def _returns_to_defaults(place: Place, machine: Machine, project: LoadedProject, selection: Selection) -> bool:
     """After `down`, an `up` without -f means the default files, as in Compose, unless those are another project's."""
     cluster = project.existing_cluster
     if cluster is None or selection.is_named or not selection.files or not selection.has_other_defaults:
         return False
-    if context.machine.is_running(project.directory) or keeps_containers(project.directory):
+    if machine.is_running(project.directory) or keeps_containers(project.directory):
         return False
-    is_selected_by_name = explicit_selector(context) or (project.identity and project.identity.other_name)
-    return not is_selected_by_name and not defaults_are_another_project(context, selection, cluster)
+    is_selected_by_name = explicit_selector(place) or (project.identity and project.identity.other_name)
+    return not is_selected_by_name and not defaults_are_another_project(place, machine, selection, cluster)
 
 
-def refuse_other_files_for_run(context: Context, project: LoadedProject, options: UpOptions) -> None:
+def refuse_other_files_for_run(place: Place, machine: Machine, project: LoadedProject, options: UpOptions) -> None:
     """Also raise CommandFailed if `run` would undo the files or env files that the running cluster's `up` has named."""
-    _refuse_other_kept_files(context, project, options.typed)
+    _refuse_other_kept_files(place, machine, project, options.typed)
     source = project.source
     directory = project.directory
     if not isinstance(source, SelectedFiles) or project.existing_cluster is None:
         return
-    if not context.machine.is_running(directory) or run_marker(directory).exists():
+    if not machine.is_running(directory) or run_marker(directory).exists():
         return
     last = read_given(directory).latest_up
     own = _describe_read_files(source, project.base)
     undone = find_undone_files(last, own, project.base, project.env_file, has_f_option=source.selection.is_named)
     if undone.files or undone.env_files:
-        raise CommandFailed(_describe_undone_files(context, project, undone, options.typed))
+        raise CommandFailed(_describe_undone_files(place, machine, project, undone, options.typed))
 
 
-def _describe_undone_files(context: Context, project: LoadedProject, undone: UndoneFiles, typed: TypedCommand) -> str:
-    start = context.place.working_directory
+def _describe_undone_files(
+    place: Place, machine: Machine, project: LoadedProject, undone: UndoneFiles, typed: TypedCommand
+) -> str:
+    start = place.working_directory
     last_words = [*option_words("-f", undone.files, start), *option_words("--env-file", undone.env_files, start)]
     own_words = option_words("-f", project.paths, start) if undone.files else []
     if undone.env_files:
@@ -88,32 +92,34 @@ def _describe_undone_files(context: Context, project: LoadedProject, undone: Und
         f"to use the others: {typed.with_options(own_words)}",
     ]
     if undone.files:
-        lines += _compose_file_line(context, undone.files, project.base)
+        lines += _compose_file_line(place, machine, undone.files, project.base)
     return "\n".join(lines)
 
 
-def _refuse_other_kept_files(context: Context, project: LoadedProject, typed: TypedCommand) -> None:
+def _refuse_other_kept_files(place: Place, machine: Machine, project: LoadedProject, typed: TypedCommand) -> None:
     names_other_project = project.identity is not None and project.identity.other_name is not None
-    if project.selection is None or names_other_project or explicit_selector(context):
+    if project.selection is None or names_other_project or explicit_selector(place):
         return
-    if problem := describe_other_default_files(context, project.selection, typed):
+    if problem := describe_other_default_files(place, machine, project.selection, typed):
         raise CommandFailed(problem)
 
 
-def describe_other_default_files(context: Context, selection: Selection, typed: TypedCommand) -> str:
+def describe_other_default_files(place: Place, machine: Machine, selection: Selection, typed: TypedCommand) -> str:
     """Return the refusal if the selection has a cluster's own files and the default files are others, or else ""."""
     if selection.is_named or not selection.files or not selection.has_other_defaults:
         return ""
-    start = context.place.working_directory
+    start = place.working_directory
     own_words = option_words("-f", selection.files, start)
     if selection.piped:  # only the cluster has their text
         own_words = ["--cluster", os.path.relpath(selection.base, start)]
     default_words = option_words("-f", selection.defaults, start)
-    default_words += option_words("--env-file", _env_files_to_name(context, selection.defaults[0]), start)
+    default_words += option_words("--env-file", _env_files_to_name(place, machine, selection.defaults[0]), start)
     use_default = f"to use the default: {typed.with_options(default_words)}"
-    cluster = context.machine.manifest(selection.directory)
+    cluster = machine.manifest(selection.directory)
     default_selection = replace(selection, files=selection.defaults)
-    if defaults_are_another_project(context, selection, cluster) and stated_name(context, default_selection):
+    if defaults_are_another_project(place, machine, selection, cluster) and stated_name(
+        place, machine, default_selection
+    ):
         delete = f"swarmtui -p {cluster.name} down --volumes"
         use_default = f"the default has another project name, so to use it, first delete this cluster's data: {delete}"
     own_files = describe_files(selection.files, start)
@@ -123,22 +129,22 @@ def describe_other_default_files(context: Context, selection: Selection, typed: 
         use_default,
     ]
     if not selection.piped and selection.defaults[0].name != CLUSTER_FILE_NAME:
-        lines += _compose_file_line(context, selection.files, selection.base)
+        lines += _compose_file_line(place, machine, selection.files, selection.base)
     return "\n".join(lines)
 
 
-def _compose_file_line(context: Context, paths: Sequence[Path], base: Path) -> list[str]:
+def _compose_file_line(place: Place, machine: Machine, paths: Sequence[Path], base: Path) -> list[str]:
     if not all(is_yaml(path.name) for path in paths):
         return []
-    start = context.place.working_directory
-    named_env_files = EnvFiles(context.place.project.env_files, start, context.place.environment).paths(is_compose=True)
+    start = place.working_directory
+    named_env_files = EnvFiles(place.project.env_files, start, place.environment).paths(is_compose=True)
     if named_env_files:  # they replace `.env`, and their COMPOSE_FILE starts at the working directory
         directory = start
         env_file = named_env_files[-1]
         if not env_file.is_file():
             return []
     else:
-        listed = Surroundings(context, ()).listed_files(base)
+        listed = Surroundings(place, machine, ()).listed_files(base)
         directory = listed.listed_in if listed is not None and listed.listed_in else base
         env_file = directory / ".env"
     names = shlex.quote(os.pathsep.join(os.path.relpath(path, directory) for path in paths))
@@ -157,17 +163,17 @@ def _describe_read_files(source: SelectedFiles, base: Path) -> LatestUp:
     return LatestUp(names, env_file_names, are_defaults, selected_services=tuple(source.file.services))
 
 
-def _env_files_to_name(context: Context, first_file: Path) -> list[Path]:
+def _env_files_to_name(place: Place, machine: Machine, first_file: Path) -> list[Path]:
     """Return the env files that a command with -f must name to get the same variables as this command.
 
     With -f, only the `.env` beside the first file is read. The list is empty if this command reads no other either.
     """
-    outer = () if context.place.project.env_files else outer_dot_envs(context, first_file)
+    outer = () if place.project.env_files else outer_dot_envs(place, machine, first_file)
     paths = [directory / ".env" for directory in (first_file.parent, *reversed(outer))]
     return list(filter(os.path.isfile, paths)) if outer else []
 
 
-def remember_project_files(context: Context, options: UpOptions, project: LoadedProject, *, is_new: bool) -> None:
+def remember_project_files(machine: Machine, options: UpOptions, project: LoadedProject, *, is_new: bool) -> None:
     """Save the project's file list for later commands, unless the old list still applies. The cluster must exist."""
     if not isinstance(project.source, SelectedFiles):
         if not options.for_run:
@@ -175,11 +181,10 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
                 set_given(project.directory, latest_up=LatestUp())
         return
     selection = project.source.selection
-    kept_files = read_kept_files(project.directory, context.machine.manifest(project.directory))
+    kept_files = read_kept_files(project.directory, machine.manifest(project.directory))
     read_files = _describe_read_files(project.source, project.base)
     names = read_files.names
     if not options.for_run:
-        _note_dropped_files(context, project, names, kept_files)
         with suppress(OSError):  # `up` reports a directory that is not writable
             set_given(project.directory, latest_up=read_files)
     is_from_run = is_new and options.for_run
@@ -201,12 +206,15 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
             set_given(project.directory, kept_files=to_keep)
 
 
-def _note_dropped_files(
-    context: Context, project: LoadedProject, names: tuple[str, ...], kept_files: KeptFiles
-) -> None:
-    """Name the files of the last `up` that this one does not read."""
+def describe_dropped_files(place: Place, machine: Machine, project: LoadedProject) -> str:
+    """Name the files of the last `up` that this one does not read, or return "". Call it before they are replaced."""
+    if not isinstance(project.source, SelectedFiles):
+        return ""
+    names = _describe_read_files(project.source, project.base).names
+    kept_files = read_kept_files(project.directory, machine.manifest(project.directory))
     last_names = read_given(project.directory).latest_up.names or kept_files.names
     dropped_paths = [project.base / name for name in last_names if name not in names]
     if dropped_paths and not kept_files.is_from_run:
-        dropped = describe_files(dropped_paths, context.place.working_directory)
-        context.out.show(Note(f"not reading {dropped}, which the last up read; to keep a file, name it with -f"))
+        dropped = describe_files(dropped_paths, place.working_directory)
+        return f"not reading {dropped}, which the last up read; to keep a file, name it with -f"
+    return ""

@@ -13,9 +13,9 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.client.discovery import DEFAULT_NAME, check_trusted, describe_copy
-from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.options.up import UpOptions
+from swarmtui.commands.framework.place import Place, ProjectOptions
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.workspace.loading.cluster_files import Choice, read_project_files, to_command_error
 from swarmtui.commands.workspace.loading.loaded_project import (
@@ -44,31 +44,32 @@ from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, nodes
 from swarmtui.project.file_text import is_yaml
 from swarmtui.project.naming import cluster_name_for
 from swarmtui.project.stated_name import compose_name
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 
-def load_project(context: Context, options: UpOptions) -> LoadedProject:
+def load_project(place: Place, machine: Machine, options: UpOptions) -> LoadedProject:
     """Find, read and validate the project that the options select. Nothing is written."""
-    context = attrs.evolve(context, place=attrs.evolve(context.place, project=_project_options(context, options)))
+    place = attrs.evolve(place, project=_project_options(place, options))
     if options.restore is not None:
-        return _load_restore(context, options, options.restore)
-    project = _load_selected_project(context, options)
+        return _load_restore(place, machine, options, options.restore)
+    project = _load_selected_project(place, machine, options)
     if options.names and not project.paths:
         raise CommandFailed(f"no such service: {options.names[0]}; {NO_PROJECT}")
     _require_utf8_path(project.base)
-    return _load_cluster_from_copy(context, project)
+    return _load_cluster_from_copy(place, machine, project)
 
 
-def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Path]:
+def read_project(place: Place, machine: Machine, options: UpOptions) -> tuple[ClusterFile, Path]:
     """Return the selected project and its directory. Raises CommandFailed if there is no project file."""
-    project = load_project(context, options)
+    project = load_project(place, machine, options)
     if project.file is None or project.first_path is None:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
     return project.file, project.first_path.parent
 
 
-def _project_options(context: Context, options: UpOptions) -> ProjectOptions:
+def _project_options(place: Place, options: UpOptions) -> ProjectOptions:
     """Return the project options. Options after the command name override options before it."""
-    global_options = context.place.project
+    global_options = place.project
     files = options.file or global_options.files
     name = options.project_name or global_options.name
     return replace(global_options, files=files, name=name, env_files=options.env_file or global_options.env_files)
@@ -81,36 +82,36 @@ def _require_utf8_path(base: Path) -> None:
         raise CommandFailed(f"the directory name {readable} is not valid UTF-8; rename it or use another directory")
 
 
-def _load_cluster_from_copy(context: Context, project: LoadedProject) -> LoadedProject:
+def _load_cluster_from_copy(place: Place, machine: Machine, project: LoadedProject) -> LoadedProject:
     """If the directory is a copy of another cluster's, describe a separate cluster with the copied nodes and state."""
     if not project.cluster_exists:
         return project
-    original = context.machine.find_copy_source(project.directory)
+    original = machine.find_copy_source(project.directory)
     if original is None:
         return project
-    backup = context.machine.read_backup(project.directory)
-    file = context.machine.cluster_file_from_backup(backup)
+    backup = machine.read_backup(project.directory)
+    file = machine.cluster_file_from_backup(backup)
     name = file.name
     if project.file is not None:
         name = project.file.name
         file = attrs.evolve(file, compose_project=project.file.compose_project)
     elif name == cluster_name_for(original.parent.name):
-        name = cluster_name_for(entered_project(context, project.base).name)
+        name = cluster_name_for(entered_project(place, project.base).name)
     introduction = f"{describe_copy(project.directory, original)}; it becomes a separate cluster"
     return attrs.evolve(project, introduction=introduction, origin=CopiedCluster(backup, attrs.evolve(file, name=name)))
 
 
-def _load_restore(context: Context, options: UpOptions, backup_path: str) -> LoadedProject:
+def _load_restore(place: Place, machine: Machine, options: UpOptions, backup_path: str) -> LoadedProject:
     """Describe a new cluster from a backup. Raises CommandFailed if the directory already has a cluster."""
-    start = context.place.working_directory
-    if context.place.selector is not None:
+    start = place.working_directory
+    if place.selector is not None:
         raise WrongUsage("--cluster selects an existing cluster and cannot be combined with --restore")
-    has_files = bool(select(context, Scope.FILES).files)
-    backup = context.machine.read_backup((start / backup_path).expanduser())
+    has_files = bool(select(place, machine, Scope.FILES).files)
+    backup = machine.read_backup((start / backup_path).expanduser())
     if has_files or _has_node_counts(options):
-        project = _load_selected_project(context, options)
+        project = _load_selected_project(place, machine, options)
     else:
-        file = context.machine.cluster_file_from_backup(backup)
+        file = machine.cluster_file_from_backup(backup)
         introduction = f"{NO_PROJECT}: using the backup's nodes and settings"
         project = LoadedProject(start, NodesOnly(file), introduction=introduction)
     if project.cluster_exists:
@@ -129,47 +130,47 @@ def _has_node_counts(options: UpOptions) -> bool:
     return options.managers is not None or options.workers is not None
 
 
-def _load_selected_project(context: Context, options: UpOptions) -> LoadedProject:
+def _load_selected_project(place: Place, machine: Machine, options: UpOptions) -> LoadedProject:
     """Load the project that `select` finds: the built-in default, a project's files, or a cluster without a file."""
-    is_new = _has_node_counts(options) and context.place.selector is None  # --managers and --workers ask for a new one
-    selection = select(context, Scope.FILES if is_new else Scope.PROJECT)
+    is_new = _has_node_counts(options) and place.selector is None  # --managers and --workers ask for a new one
+    selection = select(place, machine, Scope.FILES if is_new else Scope.PROJECT)
     base = selection.base
     if is_new:
         check_trusted(selection.directory)
     if selection.origin is FileOrigin.PACKAGED:
-        return _load_default_cluster(context, base)
-    origin = _find_cluster(context, selection, may_take_back=options.restore is None)
+        return _load_default_cluster(place, machine, base)
+    origin = _find_cluster(place, machine, selection, may_take_back=options.restore is None)
     cluster = origin.manifest if origin is not None and _keeps_name(origin.identity, options) else None
-    name = cluster.name if cluster is not None else cluster_name_for(entered_project(context, base).name)
+    name = cluster.name if cluster is not None else cluster_name_for(entered_project(place, base).name)
     if any(text.startswith(SEALED_PREFIX) for text in selection.piped.values()):
         problem = "this cluster's file came through a pipe, and its copy was encrypted with a key that is lost"
         raise CommandFailed(f"{problem}; pass the file again, as in: swarmtui -f - up")
     if selection.files:
-        files = _read_files(context, options, selection, name, cluster)
-        return LoadedProject(base, files, origin, _introduce_files(context, selection))
+        files = _read_files(place, machine, options, selection, name, cluster)
+        return LoadedProject(base, files, origin, _introduce_files(place, selection))
     if is_new:
         try:
-            file = nodes_only_file(context.place.project.name or name, options.managers, options.workers)
+            file = nodes_only_file(place.project.name or name, options.managers, options.workers)
         except InvalidClusterFile as error:
             raise to_command_error(error, "") from None
         return LoadedProject(base, NodesOnly(file), origin)
-    return LoadedProject(base, None, origin, _mention_unused_file(context, base))
+    return LoadedProject(base, None, origin, _mention_unused_file(place, base))
 
 
 def _find_cluster(
-    context: Context, selection: Selection, *, may_take_back: bool
+    place: Place, machine: Machine, selection: Selection, *, may_take_back: bool
 ) -> ExistingCluster | FormerCluster | None:
     """Return the directory's cluster. A former one is considered only with `may_take_back`."""
     directory = selection.directory
-    existing = _existing_manifest(context, selection.base)
+    existing = _existing_manifest(machine, selection.base)
     if existing is not None:
-        return ExistingCluster(existing, read_identity(context, directory, existing, selection))
+        return ExistingCluster(existing, read_identity(place, machine, directory, existing, selection))
     if not may_take_back or has_cluster_files(directory):
         return None
-    former = find_former_cluster(context, selection)
+    former = find_former_cluster(place, machine, selection)
     if former is None:
         return None
-    return FormerCluster(former, read_identity(context, directory, former.manifest, selection))
+    return FormerCluster(former, read_identity(place, machine, directory, former.manifest, selection))
 
 
 def _keeps_name(identity: ProjectIdentity, options: UpOptions) -> bool:
@@ -179,11 +180,11 @@ def _keeps_name(identity: ProjectIdentity, options: UpOptions) -> bool:
 
 
 def _read_files(
-    context: Context, options: UpOptions, selection: Selection, name: str, cluster: Manifest | None
+    place: Place, machine: Machine, options: UpOptions, selection: Selection, name: str, cluster: Manifest | None
 ) -> SelectedFiles:
     """Parse the selected files. `name` applies if nothing states another."""
-    stated = stated_name(context, selection)
-    name_of_directory = compose_name(entered_project(context, selection.base).name)
+    stated = stated_name(place, machine, selection)
+    name_of_directory = compose_name(entered_project(place, selection.base).name)
     project_name = compose_name(stated.name) if stated is not None else name_of_directory
     choice = Choice(
         services=options.names,
@@ -192,7 +193,7 @@ def _read_files(
         with_manual_jobs=options.with_manual_jobs,
         needs_env_files=not options.with_manual_jobs,  # `config` and `run` check those that they need
     )
-    resolved = resolve_project(context, selection, options.profile)
+    resolved = resolve_project(place, machine, selection, options.profile)
     file = read_project_files(resolved, choice, name, options.managers, options.workers, cluster)
     return SelectedFiles(
         file=file,
@@ -204,17 +205,17 @@ def _read_files(
     )
 
 
-def _introduce_files(context: Context, selection: Selection) -> str:
-    is_resumed = context.place.selector is not None and not selection.is_named
-    return "" if is_resumed else f"using {describe_files(selection.files, context.place.working_directory)}"
+def _introduce_files(place: Place, selection: Selection) -> str:
+    is_resumed = place.selector is not None and not selection.is_named
+    return "" if is_resumed else f"using {describe_files(selection.files, place.working_directory)}"
 
 
-def _mention_unused_file(context: Context, base: Path) -> str:
+def _mention_unused_file(place: Place, base: Path) -> str:
     """Say how to use the project file beside a cluster that was created without one, or return ""."""
     unused_file = project_file_in(base)
     if not unused_file:
         return ""
-    file_argument = shlex.quote(os.path.relpath(unused_file, context.place.working_directory))
+    file_argument = shlex.quote(os.path.relpath(unused_file, place.working_directory))
     introduction = f"using the cluster in {base}, which was created without a file"
     return f"{introduction}; to use {unused_file}: swarmtui up -f {file_argument}"
 
@@ -231,28 +232,28 @@ def short_path(path: Path, start: Path) -> str:
     return path.name if path.parent == start.resolve() else str(path)
 
 
-def _load_default_cluster(context: Context, base: Path) -> LoadedProject:
+def _load_default_cluster(place: Place, machine: Machine, base: Path) -> LoadedProject:
     try:
-        text = context.machine.default_project_text()
-        file = parse_cluster_file(text, environment=context.place.environment, name=DEFAULT_NAME)
+        text = machine.default_project_text()
+        file = parse_cluster_file(text, environment=place.environment, name=DEFAULT_NAME)
     except InvalidClusterFile as error:
         raise to_command_error(error, "packaged ") from None
     introduction = f"{NO_PROJECT}: using the built-in default cluster {file.name!r}, with data in {base}"
     return LoadedProject(base, BuiltInDefault(file), introduction=introduction)
 
 
-def _existing_manifest(context: Context, base: Path) -> Manifest | None:
+def _existing_manifest(machine: Machine, base: Path) -> Manifest | None:
     """Return the manifest of the cluster in `base`, or None if there is none or it is a copy of another cluster."""
     directory = base / CLUSTER_DIRECTORY
-    if has_cluster_files(directory) and context.machine.find_copy_source(directory) is None:
-        return context.machine.manifest(directory)
+    if has_cluster_files(directory) and machine.find_copy_source(directory) is None:
+        return machine.manifest(directory)
     return None
 
 
 def read_cluster_project(
-    context: Context, selection: Selection, cluster: Manifest, *, with_manual_jobs: bool = False
+    place: Place, machine: Machine, selection: Selection, cluster: Manifest, *, with_manual_jobs: bool = False
 ) -> ClusterFile:
     """Read a cluster's selected files with the command's profiles and variables. Raises CommandFailed."""
-    resolved = resolve_project(context, selection)
+    resolved = resolve_project(place, machine, selection)
     choice = Choice(may_be_empty=True, with_manual_jobs=with_manual_jobs, needs_env_files=False)
     return read_project_files(resolved, choice, cluster.name, existing=cluster)

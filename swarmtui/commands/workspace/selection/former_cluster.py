@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.workspace.selection.identity import stated_name
 from swarmtui.commands.workspace.selection.links import entered_project
 from swarmtui.commands.workspace.selection.project import Selection
@@ -10,9 +10,10 @@ from swarmtui.datadir.cluster_records import ClusterRecord, former_clusters, rea
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.project.naming import cluster_name_for
 from swarmtui.project.stated_name import StatedName, compose_name
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 
-def find_former_cluster(context: Context, selection: Selection) -> ClusterRecord | None:
+def find_former_cluster(place: Place, machine: Machine, selection: Selection) -> ClusterRecord | None:
     """Return the former cluster of a project that has none now."""
     remainder = read_remainder(selection.directory)
     if remainder is not None and any((selection.directory / VOLUMES_DIRECTORY).glob("*")):
@@ -22,10 +23,10 @@ def find_former_cluster(context: Context, selection: Selection) -> ClusterRecord
     records = [record for record in former_clusters(selection.base) if record.engines]
     if not records:
         return None
-    existing_ids = {cluster.id for cluster in context.machine.clusters()}
+    existing_ids = {cluster.id for cluster in machine.clusters()}
     ended_records = [record for record in records if record.manifest.id not in existing_ids]
     return choose_former_cluster(
-        ended_records, stated_name(context, selection), entered_project(context, selection.base).name
+        ended_records, stated_name(place, machine, selection), entered_project(place, selection.base).name
     )
 
 

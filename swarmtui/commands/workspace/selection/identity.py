@@ -22,9 +22,9 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.client.discovery import cluster_option
-from swarmtui.commands.framework.command import Arguments, Command, Context
+from swarmtui.commands.framework.command import Arguments, Command
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.workspace.selection.files import COMPOSE_FILE
 from swarmtui.commands.workspace.selection.links import entered_project
@@ -47,6 +47,7 @@ from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.stated_name import NAME_VARIABLE, NameInFile, NameSource, StatedName, read_stated_name
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 OTHER_FILES = "was created with another file"
 _POWER_COMMANDS = ("stop", "kill", "pause")
@@ -135,28 +136,27 @@ def command_intent(command: Command, arguments: Arguments) -> Intent:
     return Intent.STOP if may_stop else Intent.CHANGE
 
 
-def refuse_other_project(context: Context, directory: Path, intent: Intent) -> None:
-    """Raise CommandFailed if the command names another project than the one of this `.swarmtui/`."""
-    identity = read_identity(context, directory, context.machine.manifest(directory))
+def refuse_other_project(place: Place, machine: Machine, directory: Path, intent: Intent) -> Sequence[str]:
+    """Raise CommandFailed if the command names another project than the one of this `.swarmtui/`, or return notes."""
+    identity = read_identity(place, machine, directory, machine.manifest(directory))
     if refusal := identity_refusal(identity, intent):
         raise refusal.error
-    for note in identity.notes:
-        context.out.show(Note(note))
+    return identity.notes
 
 
 def read_identity(
-    context: Context, directory: Path, cluster: Manifest, selection: Selection | None = None
+    place: Place, machine: Machine, directory: Path, cluster: Manifest, selection: Selection | None = None
 ) -> ProjectIdentity:
     """Compare the command with the cluster that it selected. `selection` has its files, if they were selected too."""
     base = directory.parent
-    if _names_only_the_cluster(context, directory, cluster, selection):
+    if _names_only_the_cluster(place, machine, directory, cluster, selection):
         return ProjectIdentity(cluster=cluster.name, base=base)
-    selection = files_in_compose(context, selection or select_files_of(context, directory), cluster)
+    selection = files_in_compose(place, machine, selection or select_files_of(place, machine, directory), cluster)
     kept_files = read_kept_files(directory, cluster)
     is_left_by_run = _is_left_by_run(directory, cluster)
     is_named_by_run = kept_files.is_named_by_run or is_left_by_run
 
-    name = _differing_name(context, selection, cluster, base, is_named_by_run=is_named_by_run)
+    name = _differing_name(place, machine, selection, cluster, base, is_named_by_run=is_named_by_run)
     is_renamed = name is not None and not is_named_by_run and _is_in_own_file(name, selection, base, kept_files.names)
     has_own_file = _has_own_file(selection, base, kept_files.names)
     return ProjectIdentity(
@@ -164,27 +164,29 @@ def read_identity(
         base=base,
         other_name=None if is_renamed else name,
         new_name=name if is_renamed else None,
-        included_file=_included_file(context, directory),
-        has_other_files=_means_other_files(context, selection, cluster, has_own_file=has_own_file),
+        included_file=_included_file(place, machine, directory),
+        has_other_files=_means_other_files(place, machine, selection, cluster, has_own_file=has_own_file),
         names_second_file=selection.origin is FileOrigin.NAMED and selection.base == base and not has_own_file,
         is_left_by_run=is_left_by_run,
     )
 
 
-def _names_only_the_cluster(context: Context, directory: Path, cluster: Manifest, selection: Selection | None) -> bool:
+def _names_only_the_cluster(
+    place: Place, machine: Machine, directory: Path, cluster: Manifest, selection: Selection | None
+) -> bool:
     """Whether the command names this cluster and no files, so that there is nothing to compare."""
-    options = context.place.project
-    if context.place.selector and directory.name != DIRECTORY_NAME:
+    options = place.project
+    if place.selector and directory.name != DIRECTORY_NAME:
         return True  # a task's credentials, which have no project
     if options.paths or (selection is not None and selection.is_named):
         return False
     is_named_with_p = bool(options.name) and options.name in (cluster.name, cluster.compose_project)
-    return is_named_with_p or _is_selected_directly(context, directory.parent)
+    return is_named_with_p or _is_selected_directly(place, machine, directory.parent)
 
 
-def _is_selected_directly(context: Context, base: Path) -> bool:
+def _is_selected_directly(place: Place, machine: Machine, base: Path) -> bool:
     """Whether this is the cluster of --cluster, or the built-in default. Files and variables cannot contradict that."""
-    return bool(explicit_selector(context)) or base == context.machine.default_base()
+    return bool(explicit_selector(place)) or base == machine.default_base()
 
 
 def _is_left_by_run(directory: Path, cluster: Manifest) -> bool:
@@ -193,14 +195,14 @@ def _is_left_by_run(directory: Path, cluster: Manifest) -> bool:
 
 
 def _differing_name(
-    context: Context, selection: Selection, cluster: Manifest, base: Path, *, is_named_by_run: bool
+    place: Place, machine: Machine, selection: Selection, cluster: Manifest, base: Path, *, is_named_by_run: bool
 ) -> StatedName | None:
     """Return the name of the project that the command means, unless that is the cluster's."""
-    if _is_selected_directly(context, base):
+    if _is_selected_directly(place, machine, base):
         return None
-    name = stated_name(context, selection, cluster)
+    name = stated_name(place, machine, selection, cluster)
     if name is None and is_named_by_run:
-        name = StatedName(entered_project(context, base).name, NameSource.DIRECTORY)
+        name = StatedName(entered_project(place, base).name, NameSource.DIRECTORY)
     if name is None or name.is_name_of(cluster, base.name):
         return None
     return name
@@ -224,52 +226,56 @@ def _has_own_file(selection: Selection, base: Path, kept_names: Sequence[str]) -
     return any(os.path.realpath(path) == own_path for path in selection.files)
 
 
-def _included_file(context: Context, directory: Path) -> Path | None:
+def _included_file(place: Place, machine: Machine, directory: Path) -> Path | None:
     """Return the project file between the working directory and the cluster, unless the command names its files."""
-    options = context.place.project
+    options = place.project
     if options.paths:
         return None
-    return Surroundings(context, options.env_files).file_below(directory)
+    return Surroundings(place, machine, options.env_files).file_below(directory)
 
 
-def _means_other_files(context: Context, selection: Selection, cluster: Manifest, *, has_own_file: bool) -> bool:
+def _means_other_files(
+    place: Place, machine: Machine, selection: Selection, cluster: Manifest, *, has_own_file: bool
+) -> bool:
     match selection.origin:
         case FileOrigin.NAMED_LINK:
             return True
         case FileOrigin.NAMED:
             return not has_own_file
         case _:
-            return defaults_are_another_project(context, selection, cluster)
+            return defaults_are_another_project(place, machine, selection, cluster)
 
 
-def defaults_are_another_project(context: Context, selection: Selection, cluster: Manifest) -> bool:
+def defaults_are_another_project(place: Place, machine: Machine, selection: Selection, cluster: Manifest) -> bool:
     """Whether the cluster keeps other files than the default ones, which Compose would read under another name."""
     if not selection.has_other_defaults:
         return False
-    stated = stated_name(context, replace(selection, files=selection.defaults), cluster)
-    if stated is None and stated_name(context, selection, cluster) is not None:
+    stated = stated_name(place, machine, replace(selection, files=selection.defaults), cluster)
+    if stated is None and stated_name(place, machine, selection, cluster) is not None:
         stated = StatedName(selection.base.name, NameSource.DIRECTORY)
     return stated is not None and not stated.is_name_of(cluster, selection.base.name)
 
 
-def files_in_compose(context: Context, selection: Selection, cluster: Manifest) -> Selection:
+def files_in_compose(place: Place, machine: Machine, selection: Selection, cluster: Manifest) -> Selection:
     """Return the selection with the files that Compose would read in place of those that the cluster keeps.
 
     These are the files that COMPOSE_FILE names, or the kept files with an override file that was added since.
     """
     if selection.is_named:
         return selection
-    if is_yaml(cluster.cluster_file) and context.place.environment.get(COMPOSE_FILE):
+    if is_yaml(cluster.cluster_file) and place.environment.get(COMPOSE_FILE):
         with suppress(CommandFailed):  # a stale variable must not make the cluster unusable
-            return replace(select(context, Scope.FILES), origin=FileOrigin.NAMED)
+            return replace(select(place, machine, Scope.FILES), origin=FileOrigin.NAMED)
     has_new_override = selection.files and selection.defaults[: len(selection.files)] == selection.files
     return replace(selection, files=selection.defaults) if has_new_override else selection
 
 
-def stated_name(context: Context, selection: Selection, cluster: Manifest | None = None) -> StatedName | None:
+def stated_name(
+    place: Place, machine: Machine, selection: Selection, cluster: Manifest | None = None
+) -> StatedName | None:
     """Return the name that the command states. A file that cannot be read states none."""
-    options = context.place.project
-    shell = context.place.environment
+    options = place.project
+    shell = place.environment
     files = []
     for path in selection.files:
         with suppress(OSError):
@@ -278,7 +284,7 @@ def stated_name(context: Context, selection: Selection, cluster: Manifest | None
     variables = {}
     if selection.files:
         with suppress(CommandFailed):  # a missing env file must not keep the cluster from stopping
-            variables = resolve_project(context, selection).variables.project_variables(selection.files[0])
+            variables = resolve_project(place, machine, selection).variables.project_variables(selection.files[0])
     if cluster is not None and is_yaml(cluster.cluster_file) and not cluster.compose_project:
         variables.pop(NAME_VARIABLE, None)  # swarmtui 0.5.0 created the cluster, and ignored this line of `.env`
     stated = read_stated_name(files, {**variables, **shell}, options.name)

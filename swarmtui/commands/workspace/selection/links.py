@@ -8,9 +8,10 @@ import os
 from pathlib import Path
 
 from swarmtui.client.discovery import holds_cluster
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.place import Place
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.datadir.layout import DIRECTORY_NAME
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 
 def entered_directory(place: Place) -> Path:
@@ -28,11 +29,11 @@ def entered_path(name: str, start: Path) -> Path:
     return Path(os.path.normpath(start / os.path.expanduser(name)))
 
 
-def entered_project(context: Context, directory: Path) -> Path:
+def entered_project(place: Place, directory: Path) -> Path:
     """Return the path by which the command reached a project's directory: from its files or the working directory."""
-    start = entered_directory(context.place)
-    listed = context.place.environment.get("COMPOSE_FILE", "").split(os.pathsep)
-    names = context.place.project.paths or listed
+    start = entered_directory(place)
+    listed = place.environment.get("COMPOSE_FILE", "").split(os.pathsep)
+    names = place.project.paths or listed
     for path in (entered_path(names[0], start), start):
         for candidate in (path, *path.parents):
             if is_same_directory(candidate, directory):
@@ -40,7 +41,7 @@ def entered_project(context: Context, directory: Path) -> Path:
     return directory
 
 
-def earlier_cluster_beside_target(context: Context, file: Path) -> Path | None:
+def earlier_cluster_beside_target(machine: Machine, file: Path) -> Path | None:
     """Return the directory of the target of the link `file`, if that holds the cluster which the link means.
 
     Releases before 0.8.0 resolved such a link, and so created its cluster beside the target. Their manifests have no
@@ -51,4 +52,4 @@ def earlier_cluster_beside_target(context: Context, file: Path) -> Path | None:
         return None
     if os.path.isdir(file.parent / DIRECTORY_NAME) or not holds_cluster(base / DIRECTORY_NAME):
         return None
-    return None if context.machine.manifest(base / DIRECTORY_NAME).created_by else base
+    return None if machine.manifest(base / DIRECTORY_NAME).created_by else base

@@ -22,9 +22,8 @@ from msgspec import Struct
 from swarmtui.client import discovery
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, no_cluster_yet_message
 from swarmtui.client.errors import NoCluster
-from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.place import Place, ProjectOptions
 from swarmtui.commands.workspace.selection import files
 from swarmtui.commands.workspace.selection.files import PIPED_NAME, FoundFiles
 from swarmtui.commands.workspace.selection.links import earlier_cluster_beside_target
@@ -36,6 +35,7 @@ from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import BYTES_MAX
 from swarmtui.project.file_text import is_yaml
 from swarmtui.util.git import linked_worktree_around
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 _FILE_ELSEWHERE = (
     "--project-directory must be the directory of the first file; to use a file from elsewhere, "
@@ -85,14 +85,19 @@ class Selection(Struct, frozen=True):
 
 
 def select(
-    context: Context, scope: Scope, options: ProjectOptions | None = None, *, stopped_default: bool = False
+    place: Place,
+    machine: Machine,
+    scope: Scope,
+    options: ProjectOptions | None = None,
+    *,
+    stopped_default: bool = False,
 ) -> Selection:
     """Select a command's cluster and files. Raises NoCluster or CommandFailed if the command must not run.
 
     `options` defaults to the global options. With `stopped_default`, the built-in default cluster is selected even if
     it is not running.
     """
-    selector = _Selector(context, options or context.place.project)
+    selector = _Selector(place, machine, options or place.project)
     if scope is Scope.FILES:
         return selector.default_project()
     if scope is Scope.PROJECT:
@@ -100,36 +105,51 @@ def select(
     return Selection(selector.cluster(scope, stopped_default))
 
 
-def select_files_of(context: Context, directory: Path) -> Selection:
+def select_files_of(place: Place, machine: Machine, directory: Path) -> Selection:
     """Select the files of a command that acts on this `.swarmtui/`: those of -f, or else the cluster's own.
 
     The owners of the cluster's files are not checked, so nothing in them may be run.
     """
-    if context.place.project.paths:
-        return _Selector(context, context.place.project).named_project()
-    surroundings = Surroundings(context, context.place.project.env_files)
+    if place.project.paths:
+        return _Selector(place, machine, place.project).named_project()
+    surroundings = Surroundings(place, machine, place.project.env_files)
     project, piped = surroundings.cluster_files(directory)
     return Selection(directory, project.paths if project else (), piped, surroundings.default_paths(directory.parent))
 
 
-def explicit_selector(context: Context) -> str | None:
+def explicit_selector(place: Place) -> str | None:
     """Return the value of --cluster or SWARMTUI_CLUSTER, or None if it points at a task's credentials.
 
     Inside a task, SWARMTUI_CLUSTER names a directory of credentials, which suffices for `kv` but is not a project.
     """
-    selector = context.place.selector
+    selector = place.selector
     if not selector:
         return selector
-    layout = Layout(context.place.working_directory / selector)
+    layout = Layout(place.working_directory / selector)
     if layout.directory.name == DIRECTORY_NAME:
         return selector
     holds_credentials = os.path.isfile(layout.manifest) and not os.path.isdir(layout.nodes)
     return None if holds_credentials else selector
 
 
-def describe_other_checkout(context: Context, directory: Path) -> str:
+def describe_untrusted_cluster(place: Place, machine: Machine) -> str:
+    """Return a warning if --cluster names a cluster that a search would refuse for its owner. Otherwise return ""."""
+    selector = explicit_selector(place)
+    if not selector:
+        return ""
+    try:
+        directory = machine.find(selector, place.working_directory)
+    except NoCluster:  # `select` reports it, if the command needs a cluster
+        return ""
+    try:
+        discovery.check_trusted(directory)
+    except UntrustedCluster as error:
+        return error.warning
+    return ""
+
+
+def describe_other_checkout(place: Place, directory: Path) -> str:
     """Say whose cluster answers a command that names none, in a linked worktree without one. Otherwise return ""."""
-    place = context.place
     if place.selector or place.project.paths or place.project.name:
         return ""
     worktree = linked_worktree_around(place.working_directory)
@@ -138,11 +158,11 @@ def describe_other_checkout(context: Context, directory: Path) -> str:
     return f"this worktree has no cluster, so the one in {directory.parent} answers; start its own with: swarmtui up"
 
 
-def selecting_options(context: Context) -> list[str]:
+def selecting_options(place: Place) -> list[str]:
     """Return the options with which another command selects the same cluster and project."""
-    project = context.place.project
+    project = place.project
     values: dict[str, Sequence[str | None]] = {
-        "--cluster": [explicit_selector(context)],
+        "--cluster": [explicit_selector(place)],
         "--project-directory": [project.directory],
         "-p": [project.name],
         "-f": [name for name in project.files if not files.is_pipe(name)],
@@ -159,11 +179,11 @@ def selecting_options(context: Context) -> list[str]:
 class _Selector:
     """The steps of `select` for one command."""
 
-    def __init__(self, context: Context, options: ProjectOptions) -> None:
-        self._context = context
-        self._machine = context.machine
+    def __init__(self, place: Place, machine: Machine, options: ProjectOptions) -> None:
+        self._place = place
+        self._machine = machine
         self._options = options
-        self._surroundings = Surroundings(context, options.env_files)
+        self._surroundings = Surroundings(place, machine, options.env_files)
         self._start = self._surroundings.start
 
     # ------------------------------------------------------------------------------------------------------- projects
@@ -177,7 +197,7 @@ class _Selector:
 
     def project(self) -> Selection:
         """Select for the scope PROJECT: the files, and a cluster that may not exist yet."""
-        if selector := explicit_selector(self._context):
+        if selector := explicit_selector(self._place):
             try:
                 directory = self._explicit_cluster(selector)
             except CopiedCluster as copy:
@@ -234,7 +254,7 @@ class _Selector:
     def _cluster_project(self, directory: Path) -> Selection:
         """Select an existing cluster with the files that it keeps, unless this command's COMPOSE_FILE names others."""
         project, piped = self._surroundings.cluster_files(directory)
-        start = directory.parent if self._context.place.selector else self._start
+        start = directory.parent if self._place.selector else self._start
         paths = project.trusted_paths(start) if project else ()
         listed = self._surroundings.listed_files(directory.parent) if paths and is_yaml(paths[0].name) else None
         if listed is not None and project is not None and listed.paths != paths:
@@ -251,7 +271,7 @@ class _Selector:
         piped = [path for path in paths if path.name == PIPED_NAME]
         if not piped:
             return {}
-        data = self._context.read_input(BYTES_MAX + 1)
+        data = self._place.read_input(BYTES_MAX + 1)
         if len(data) > BYTES_MAX:
             raise CommandFailed(f"the file on standard input is longer than {BYTES_MAX} bytes")
         if not data.strip():
@@ -262,11 +282,11 @@ class _Selector:
 
     def cluster(self, scope: Scope, stopped_default: bool) -> Path:
         """Return the `.swarmtui/` of an existing cluster, for the scopes OWN_CLUSTER and NEAREST_CLUSTER."""
-        selector = explicit_selector(self._context)
+        selector = explicit_selector(self._place)
         if selector:
             return self._explicit_cluster(selector)
         # Any other selector names the credentials of the task inside which this command runs.
-        task_credentials = self._context.place.selector
+        task_credentials = self._place.selector
         if task_credentials and scope is Scope.NEAREST_CLUSTER and not (self._options.paths or self._options.name):
             return self._machine.find(task_credentials, self._start)
         if self._options.paths or self._options.name:
@@ -288,10 +308,6 @@ class _Selector:
         directory = self._machine.find(selector, self._start)
         if self._options.name and not self._matches_project_name(directory):
             raise WrongUsage(f"--cluster and -p select different clusters: {selector} and {self._options.name}")
-        try:
-            discovery.check_trusted(directory)
-        except UntrustedCluster as error:
-            self._context.out.show(Note(error.warning))
         return directory
 
     def _explicit_project_directory(self) -> Path:
@@ -303,7 +319,7 @@ class _Selector:
                     self._surroundings.working_directory()  # raises if it was deleted
                 paths.append(files.locate_file(name, self._surroundings.entered))
         if len(paths) == 1:
-            earlier_base = earlier_cluster_beside_target(self._context, paths[0])
+            earlier_base = earlier_cluster_beside_target(self._machine, paths[0])
             if earlier_base:
                 return earlier_base
         bases = {path if path.is_dir() else path.parent for path in paths}

@@ -3,27 +3,29 @@
 import os
 from pathlib import Path
 
-from swarmtui.commands.framework.command import Arguments, Context, ProjectOptions
+from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.place import Place, ProjectOptions
 from swarmtui.commands.workspace.selection.files import NO_PROJECT
 from swarmtui.commands.workspace.selection.links import entered_path
 from swarmtui.commands.workspace.selection.project import select
 from swarmtui.commands.workspace.selection.resolved import ResolvedProject, resolve_project
 from swarmtui.commands.workspace.selection.scopes import Scope
 from swarmtui.datadir.layout import DIRECTORY_NAME
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 
-def select_files(context: Context, arguments: Arguments) -> ResolvedProject:
+def select_files(place: Place, machine: Machine, arguments: Arguments) -> ResolvedProject:
     """Return the files given with -c, or else with -f, or else the default files of the nearest project."""
-    options = context.place.project
+    options = place.project
     names = arguments.get_texts("compose_file") or options.paths
     if names and not any(names):
         raise CommandFailed("-c requires a file name")
-    files = tuple(_link_target(name, context.place.working_directory) for name in names if name)
-    selection = select(context, Scope.FILES, ProjectOptions(files=files, env_files=options.env_files))
+    files = tuple(_link_target(name, place.working_directory) for name in names if name)
+    selection = select(place, machine, Scope.FILES, ProjectOptions(files=files, env_files=options.env_files))
     if not selection.files:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -c")
-    return resolve_project(context, selection, arguments.get_texts("profile"), is_standalone=True)
+    return resolve_project(place, machine, selection, arguments.get_texts("profile"), is_standalone=True)
 
 
 def _link_target(name: str, start: Path) -> str:

@@ -6,8 +6,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from swarmtui.client import discovery
-from swarmtui.commands.framework.command import DELETED_DIRECTORY, Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
+from swarmtui.commands.framework.place import DELETED_DIRECTORY, Place
 from swarmtui.commands.workspace.selection import files
 from swarmtui.commands.workspace.selection.files import PIPED_NAME, FoundFiles, walk_upward
 from swarmtui.commands.workspace.selection.links import entered_directory
@@ -17,17 +17,19 @@ from swarmtui.datadir.markers.given.file import read_kept_files
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.file_text import is_yaml
 from swarmtui.util import file_status
+lazy from swarmtui.commands.framework.machine_api import Machine
 lazy from swarmtui.commands.workspace.selection.includes import is_included
 
 
 class Surroundings:
     """The current directory and its parents. `env_files` come from --env-file and may set COMPOSE_FILE."""
 
-    def __init__(self, context: Context, env_files: Sequence[str]) -> None:
-        self._context = context
-        self.start = context.place.working_directory.resolve()  # the working directory, with its links resolved
-        self.entered = entered_directory(context.place)  # the same directory, as the shell shows it
-        self._env_files = EnvFiles(env_files, self.entered, context.place.environment)
+    def __init__(self, place: Place, machine: Machine, env_files: Sequence[str]) -> None:
+        self._place = place
+        self._machine = machine
+        self.start = place.working_directory.resolve()  # the working directory, with its links resolved
+        self.entered = entered_directory(place)  # the same directory, as the shell shows it
+        self._env_files = EnvFiles(env_files, self.entered, place.environment)
 
     def nearest_project(self) -> FoundFiles | None:
         return files.find_project_files(self.upward_directories(), self._env_files)
@@ -41,7 +43,7 @@ class Surroundings:
         cluster created without a file, only a cluster.toml counts, because other files may be meant for other tools.
         """
         base = directory.parent
-        kept_files = read_kept_files(directory, cluster or self._context.machine.manifest(directory))
+        kept_files = read_kept_files(directory, cluster or self._machine.manifest(directory))
         paths = tuple(base / name for name in kept_files.names)
         piped = {base / PIPED_NAME: kept_files.piped_text} if kept_files.piped_text else {}
         piped |= {base / name: text for name, text in kept_files.pipe_texts.items()}
@@ -65,7 +67,7 @@ class Surroundings:
 
     def _project_from_here(self, base: Path) -> FoundFiles | None:
         """Return the files that a search from the working directory finds, if they are in `base`."""
-        if self._context.place.working_directory == DELETED_DIRECTORY:
+        if self._place.working_directory == DELETED_DIRECTORY:
             return None
         project = self.try_find_files(self.upward_directories())
         return project if project and project.base == base else None
@@ -77,7 +79,7 @@ class Surroundings:
 
         As in Compose, there are none with -f or --project-directory.
         """
-        place = self._context.place
+        place = self._place
         base = first_file.parent
         if place.project.paths or not is_yaml(first_file.name):
             return ()
@@ -137,10 +139,7 @@ class Surroundings:
 
     def file_below(self, cluster: Path) -> Path | None:
         """Return the nearest project file between the working directory and this cluster, if there is one."""
-        if (
-            self._context.place.working_directory == DELETED_DIRECTORY
-            or cluster.parent not in self.working_directory().parents
-        ):
+        if self._place.working_directory == DELETED_DIRECTORY or cluster.parent not in self.working_directory().parents:
             return None
         project = self.try_find_files(self.upward_directories(cluster))
         return project.paths[0] if project is not None and project.base != cluster.parent else None
@@ -167,7 +166,7 @@ class Surroundings:
 
     def working_directory(self) -> Path:
         """Like `search_start`, but raises TryLater if the working directory was deleted."""
-        if self._context.place.working_directory == DELETED_DIRECTORY:
+        if self._place.working_directory == DELETED_DIRECTORY:
             raise TryLater(discovery.DIRECTORY_DELETED)
         return self.search_start()
 
@@ -181,6 +180,6 @@ class Surroundings:
         return self.start
 
 
-def outer_dot_envs(context: Context, first_file: Path) -> tuple[Path, ...]:
+def outer_dot_envs(place: Place, machine: Machine, first_file: Path) -> tuple[Path, ...]:
     """Return the directories whose `.env` the command reads before the one beside the project's first file."""
-    return Surroundings(context, context.place.project.env_files).outer_dot_envs(first_file)
+    return Surroundings(place, machine, place.project.env_files).outer_dot_envs(first_file)

@@ -19,9 +19,11 @@ from swarmtui.commands.cluster.logs.task_output import (
     LOG_OPTIONS,
     show_logs,
 )
-from swarmtui.commands.framework.command import Arguments, Context, Place
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import CollectedOutput, Document, Item, Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState

@@ -6,8 +6,10 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.commands.framework.command import Arguments, Context, Place
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import CollectedOutput, Document
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.verbs.logs import COMMANDS, run_logs
 from swarmtui.objects.operations import Remove
 from swarmtui.objects.records import Task, TaskStatus

@@ -13,9 +13,11 @@ from msgspec.structs import replace
 
 from swarmtui.commands.cluster.query import confirmation as asking
 from swarmtui.commands.cluster.query.confirmation import confirm_and_run
-from swarmtui.commands.framework.command import YES, Context, Place
+from swarmtui.commands.framework.command import YES
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id

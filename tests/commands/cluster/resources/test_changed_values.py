@@ -4,8 +4,9 @@ import attrs
 import pytest
 
 from swarmtui.client.secrets import Values
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.restart import spec_for_restart
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import Config, Service, Task

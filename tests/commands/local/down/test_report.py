@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.down import report

@@ -26,7 +26,9 @@ async def build_with(script: str, project: Path, **fields: Any) -> None:
     (project / "docker").write_text(f"#!/bin/sh\n{script}\n")
     (project / "docker").chmod(0o755)
     environment = {"PATH": f"{project}:{os.defpath}", "DOCKER_HOST": os.environ["DOCKER_HOST"]}
-    context = SimpleNamespace(is_behind_console=False, place=SimpleNamespace(environment=environment))
+    context = SimpleNamespace(
+        is_behind_console=False, place=SimpleNamespace(environment=environment), out=CollectedOutput()
+    )
     await build_image(context, "web", Build("web", ".", dockerfile_inline="FROM scratch", **fields), project)
     assert list((project / ".swarmtui").iterdir()) == []
 
@@ -104,7 +106,7 @@ async def test_a_checkout_does_not_use_an_image_that_another_has_built(
     assert await image_in(branch, "branch", build=True) == "branch"
     with pytest.raises(CommandFailed, match="another checkout has built shop-web"):
         await image_in(main, "main", no_build=True)
-    assert await images_built_elsewhere(context, ["shop-web:latest"], main) == {"shop-web:latest"}
+    assert await images_built_elsewhere(context.place, ["shop-web:latest"], main) == {"shop-web:latest"}
     assert await image_in(main, "main") == "main"
     assert await image_in(branch, "main") == "main"
     assert await image_in(main, "edited") == "main", "both have built this image"

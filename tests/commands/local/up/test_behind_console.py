@@ -1,7 +1,8 @@
 """What the console says of an `up` that has failed behind it."""
 
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import CollectedOutput, Failure, Line, Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.framework.up_behind_console import RestOfUp
 
 

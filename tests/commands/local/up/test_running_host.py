@@ -9,10 +9,11 @@ import pytest
 import trio
 
 from swarmtui.client.errors import NotReached
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import CollectedOutput, Line, Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.up.bring_up import bring_up
 from swarmtui.datadir.markers.left_out import transactions_to_stop
 from swarmtui.interpreter.grammar import parse, split_line

@@ -12,10 +12,11 @@ import trio
 
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster
 from swarmtui.client.errors import NoCluster, NoHost, NotReached
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import CollectedOutput, Failure, Line, Note, ProjectProgress
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.workspace.loading.project import load_project
 from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.addresses import slot_ports
@@ -298,7 +299,9 @@ def test_a_directory_name_that_is_not_utf_8_is_rejected(tmp_path):
     directory = tmp_path / os.fsdecode(b"caf\xe9")
     context = Context(out=CollectedOutput(), place=Place(None, directory, {}), machine=FakeMachine(tmp_path))
     with pytest.raises(CommandFailed, match=r"/caf\ufffd is not valid UTF-8; rename it or use another directory$"):
-        load_project(context, UpOptions.from_arguments(parse(["up", "--managers", "3"]).arguments))
+        load_project(
+            context.place, context.machine, UpOptions.from_arguments(parse(["up", "--managers", "3"]).arguments)
+        )
 
 
 async def test_a_named_file_is_used_and_a_missing_one_refused(run_command, empty, tmp_path, autojump_clock):

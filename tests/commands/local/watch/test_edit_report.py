@@ -2,9 +2,10 @@
 
 import pytest
 
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput, Failure, Line
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.watch.edit_report import EditReport
 from swarmtui.console.model.fold import Model
 from swarmtui.objects.records import Service

@@ -5,10 +5,11 @@ import re
 import attrs
 import pytest
 
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import CollectedOutput, Document, Line
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.up.bring_up import bring_up
 from swarmtui.datadir.markers.given.file import read_given
 

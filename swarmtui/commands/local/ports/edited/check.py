@@ -9,9 +9,10 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 import attrs
 
 from swarmtui.commands.cluster.query.views import TableSnapshot
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.ports.edited.rules import (
     EditedPort,
     PortSettings,
@@ -31,6 +32,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec, replicas_of
 from swarmtui.objects.states import TaskState
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 
 async def check_edited_ports(
@@ -48,7 +50,7 @@ async def check_edited_ports(
             taken = await find_taken_by_program(context, wanted, port)
             if taken is None:
                 continue
-            edited = _read_settings(context, options, project, tables, taken, new_ports)
+            edited = _read_settings(context.place, context.machine, options, project, tables, taken, new_ports)
             if refusal := refusal_for_old_address(edited, options):
                 raise refusal.error
             if warning := warning_of_old_address(edited, uses_free_ports=project.ports is not None):
@@ -101,16 +103,17 @@ def _port_settings(project: LoadedProject, specs: Iterable[ServiceSpec], shell: 
 
 
 def _read_settings(
-    context: Context,
+    place: Place,
+    machine: Machine,
     options: UpOptions,
     project: LoadedProject,
     tables: TableSnapshot,
     taken: TakenPort,
     new_ports: Collection[int],
 ) -> EditedPort:
-    shell = context.place.environment
+    shell = place.environment
     if options.for_run:  # It leaves a running cluster its shell.
-        shell = shell_of_cluster(context, project.directory) or shell
+        shell = shell_of_cluster(machine, project.directory) or shell
     in_file = _port_settings(project, _callers(project, taken.service), shell)
     active = (service.spec for service in tables.services if service.run_state is RunState.RUNNING)
     unselected = [spec for spec in active if spec.name in in_file and spec.name not in project.services]

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.ports.moved.apply import with_moved_ports
 from swarmtui.commands.local.ports.moved.choose import choose_table, fixed_ports, movable_ports, reachable_ports
 from swarmtui.commands.local.ports.moved.reservations import Reservations, is_unused
@@ -22,10 +22,11 @@ from swarmtui.datadir.markers.moved_ports import has_port_table, read_port_table
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 
 def with_free_ports(
-    context: Context, project: LoadedProject, reservations: Reservations, *, starts_cluster: bool
+    place: Place, machine: Machine, project: LoadedProject, reservations: Reservations, *, starts_cluster: bool
 ) -> LoadedProject:
     """Return the project with its remembered ports, and with free ones where it has none. Raises CommandFailed."""
     assert isinstance(project.source, SelectedFiles)
@@ -33,10 +34,10 @@ def with_free_ports(
     unselected = {spec.name: spec for spec in read_unselected_services(project.source.resolved, file)}
     whole_file = attrs.evolve(file, services={**file.services, **unselected})
     services = whole_file.services.values()
-    earlier = _remembered_table(context, project)
+    earlier = _remembered_table(machine, project)
     lost_keys = find_lost_numbers(earlier, services, is_unused) if starts_cluster else {}
     # Ask only now. If the cluster has just started, it is the one that holds those ports.
-    is_running = not project.is_copy and context.machine.is_running(project.directory)
+    is_running = not project.is_copy and machine.is_running(project.directory)
     if is_running:
         lost_keys = {}
     if is_running and not has_port_table(project.directory) and any(any(movable_ports(spec)) for spec in services):
@@ -56,7 +57,7 @@ def with_free_ports(
         f"port {earlier.numbers[key][0]} of {name} is taken now, so it moves to {table.numbers[key][0]}"
         for key, name in lost_keys.items()
     ]
-    moved = _with_table(context, whole_file, table, project.env_file)
+    moved = _with_table(place, whole_file, table, project.env_file)
     selected = {name: moved.services[name] for name in file.services}
     project = project.with_file(attrs.evolve(file, services=selected, notes=(*file.notes, *notes)))
     new_numbers = (number for key, numbers in table.numbers.items() if key not in kept_numbers for number in numbers)
@@ -84,21 +85,21 @@ def with_earlier_changes(table: PortTable, earlier: PortTable, names: Collection
     return attrs.evolve(table, changes=(*table.changes, *kept))
 
 
-def with_remembered_ports(context: Context, project: LoadedProject) -> LoadedProject:
+def with_remembered_ports(place: Place, machine: Machine, project: LoadedProject) -> LoadedProject:
     """Return the project with the ports that its cluster has now. No number is chosen."""
-    table = _remembered_table(context, project)
+    table = _remembered_table(machine, project)
     if not table.numbers or project.file is None:
         return project
-    return project.with_file(_with_table(context, project.file, table, project.env_file))
+    return project.with_file(_with_table(place, project.file, table, project.env_file))
 
 
-def _remembered_table(context: Context, project: LoadedProject) -> PortTable:
+def _remembered_table(machine: Machine, project: LoadedProject) -> PortTable:
     """A copy's table has the original's numbers, and so does not count."""
     if project.is_copy or not project.cluster_exists:
         return NO_MOVED_PORTS
-    return read_port_table(project.directory, context.machine.manifest(project.directory).id)
+    return read_port_table(project.directory, machine.manifest(project.directory).id)
 
 
-def _with_table(context: Context, file: ClusterFile, table: PortTable, env_file: Path) -> ClusterFile:
-    inherited = inherited_variables(file, env_file.parent, context.place.environment)
+def _with_table(place: Place, file: ClusterFile, table: PortTable, env_file: Path) -> ClusterFile:
+    inherited = inherited_variables(file, env_file.parent, place.environment)
     return with_moved_ports(file, table, inherited)

@@ -12,7 +12,7 @@ import attrs
 from swarmtui.client.changes import ATTEMPTS_MAX
 from swarmtui.client.errors import Conflict
 from swarmtui.commands.cluster.query.views import fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.local.ports.moved.apply import with_first_slot_port
 from swarmtui.commands.local.ports.moved.choose import slot_ports_key

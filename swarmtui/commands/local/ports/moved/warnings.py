@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 
 import attrs
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.ports.guarded import refuses_our_tasks
 from swarmtui.commands.local.ports.moved.missing_addresses import find_callers_without_address
 from swarmtui.commands.local.ports.moved.old_addresses import (
@@ -23,12 +23,17 @@ from swarmtui.objects.programs import with_only_main_program
 from swarmtui.objects.service_calls import is_private
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.util.prose import join_names
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 _ADDRESS_WORD = re.compile(r"PORT|HOST|SERVER|ADDR|URL|URI|DSN|localhost|127\.0\.0\.1")
 
 
 async def describe_old_ports(
-    context: Context, project: LoadedProject, services: Collection[ServiceSpec], without_replicas: Collection[str] = ()
+    place: Place,
+    machine: Machine,
+    project: LoadedProject,
+    services: Collection[ServiceSpec],
+    without_replicas: Collection[str] = (),
 ) -> list[str]:
     """Return the warnings for these services of the project, which have the new numbers.
 
@@ -38,7 +43,7 @@ async def describe_old_ports(
     ports = project.ports
     assert file is not None
     assert ports is not None
-    inherited = inherited_variables(file, project.env_file.parent, context.place.environment)
+    inherited = inherited_variables(file, project.env_file.parent, place.environment)
     inherited = _without_unrelated(inherited, inherited_variables(file, project.env_file.parent, shell={}))
     found = (
         address
@@ -47,11 +52,19 @@ async def describe_old_ports(
             spec, ports.table, inherited, ports.services.values(), file.builds.get(spec.name)
         )
     )
-    return [*describe_old_addresses(found), *await _describe_holders(context, project, services, without_replicas)]
+    return [
+        *describe_old_addresses(found),
+        *await _describe_holders(place, machine, project, services, without_replicas),
+    ]
 
 
 async def describe_old_ports_of_run(
-    context: Context, project: LoadedProject, service: ServiceSpec, command: Sequence[str], overrides: Mapping[str, str]
+    place: Place,
+    machine: Machine,
+    project: LoadedProject,
+    service: ServiceSpec,
+    command: Sequence[str],
+    overrides: Mapping[str, str],
 ) -> list[str]:
     """Return the warnings for `run`. A `command` replaces the service's own, and no other program runs."""
     assert project.ports is not None
@@ -60,7 +73,7 @@ async def describe_old_ports_of_run(
     container = attrs.evolve(container, args=() if command else container.args, env=variables)
     as_run = with_container(service, container)
     typed = describe_typed_ports(project.ports.table, as_run.task_template, command)
-    return [*typed, *await describe_old_ports(context, project, [as_run])]
+    return [*typed, *await describe_old_ports(place, machine, project, [as_run])]
 
 
 def _without_unrelated(inherited: Mapping[str, str], dot_env: Mapping[str, str]) -> dict[str, str]:
@@ -71,7 +84,11 @@ def _without_unrelated(inherited: Mapping[str, str], dot_env: Mapping[str, str])
 
 
 async def _describe_holders(
-    context: Context, project: LoadedProject, services: Collection[ServiceSpec], without_replicas: Collection[str]
+    place: Place,
+    machine: Machine,
+    project: LoadedProject,
+    services: Collection[ServiceSpec],
+    without_replicas: Collection[str],
 ) -> list[str]:
     """Return a warning for each program that holds old ports, but only from the command that chooses their numbers."""
     assert project.ports is not None
@@ -82,8 +99,8 @@ async def _describe_holders(
     for change in project.ports.table.tcp_changes:
         if change.service in without_replicas:
             continue
-        if change.new in new_numbers and await context.machine.is_port_open(change.old):
-            changes_by_holder.setdefault(context.machine.find_port_holder(change.old), []).append(change)
+        if change.new in new_numbers and await machine.is_port_open(change.old):
+            changes_by_holder.setdefault(machine.find_port_holder(change.old), []).append(change)
     warnings = []
     for holder, changes in changes_by_holder.items():
         held = {change.old: f"{change.old} of {change.service}" for change in changes}
@@ -91,9 +108,9 @@ async def _describe_holders(
         steps = [
             add_variable_advice(change.service, change.old, callers)
             for change in changes
-            if (callers := find_callers_without_address(context, project, change.service, services))
+            if (callers := find_callers_without_address(place, project, change.service, services))
         ]
-        if not refuses_our_tasks(context, holder):
+        if not refuses_our_tasks(machine, holder):
             risk = "a port in your code, in a configuration file or in a library's defaults still leads there"
             warnings.append("; ".join([problem, risk, *steps]))
         elif steps:

@@ -10,7 +10,7 @@ import trio
 from swarmtui.client.targets import has_process
 from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
 from swarmtui.commands.cluster.waiting.polling import POLL_S
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.ports.taken.port import TakenPort
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
 from swarmtui.datadir.host_info import is_same_directory
@@ -21,6 +21,7 @@ from swarmtui.objects.port_waits import PORT_TAKEN_TIMEOUT_S
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.commands.framework.machine_api import Machine
 lazy from swarmtui.engine.labels import CLUSTER, SERVICE
 lazy from swarmtui.engine.virtual_machine import wait_for_release
 lazy from swarmtui.platforms.task_labels import read_mark
@@ -41,33 +42,32 @@ def bound_ports(spec: ServiceSpec) -> list[int]:
 
 
 async def find_taken_bound_ports(
-    context: Context, project: LoadedProject, services: Collection[ServiceSpec]
+    place: Place, machine: Machine, project: LoadedProject, services: Collection[ServiceSpec]
 ) -> list[TakenPort]:
-    machine = context.machine
     held = [(spec, port) for spec in services for port in bound_ports(spec) if machine.is_port_taken(port)]
     if not held:
         return []
-    started_names = await _services_with_process(context, project)
+    started_names = await _services_with_process(machine, project)
     taken_ports = []
     for spec, port in held:
         # The holder may be a started service's own, though outside the cluster, like the container of a `docker run`.
         if spec.name in started_names:
             continue
         holder = machine.find_port_holder(port, loopback.IPV4)
-        if not await _is_own(context, project, spec, holder) and await _stays_taken(context, spec, port):
+        if not await _is_own(place, project, spec, holder) and await _stays_taken(place, machine, spec, port):
             taken_ports.append(TakenPort(spec.name, port, holder))
     return taken_ports
 
 
-async def _services_with_process(context: Context, project: LoadedProject) -> set[str]:
-    if project.existing_cluster is not None and context.machine.is_running(project.directory):
+async def _services_with_process(machine: Machine, project: LoadedProject) -> set[str]:
+    if project.existing_cluster is not None and machine.is_running(project.directory):
         with suppress(ExpectedError):
-            async with context.machine.connect(project.directory) as cluster:
+            async with machine.connect(project.directory) as cluster:
                 return {task.service_name for task in await cluster.tasks.list() if has_process(task)}
     return set()
 
 
-async def _is_own(context: Context, project: LoadedProject, spec: ServiceSpec, holder: PortHolder) -> bool:
+async def _is_own(place: Place, project: LoadedProject, spec: ServiceSpec, holder: PortHolder) -> bool:
     """Whether the holder belongs to the project's cluster. One that has outlived a crash is stopped at the start."""
     if holder.cluster is not None:
         return is_same_directory(holder.cluster, project.directory)
@@ -76,7 +76,7 @@ async def _is_own(context: Context, project: LoadedProject, spec: ServiceSpec, h
     if manifest is None:
         return False
     if spec.task_template.is_container:
-        return bool(await ask_engine(context, partial(_runs_container, manifest.id, spec.name)))
+        return bool(await ask_engine(place, partial(_runs_container, manifest.id, spec.name)))
     return bool(holder.pid) and read_mark(holder.pid).startswith(f"{manifest.id}/")
 
 
@@ -84,14 +84,14 @@ async def _runs_container(cluster_id: str, service: str, engine: Engine) -> bool
     return bool(await engine.list_containers({CLUSTER: cluster_id, SERVICE: service}, status=("running", "paused")))
 
 
-async def _stays_taken(context: Context, spec: ServiceSpec, port: int) -> bool:
+async def _stays_taken(place: Place, machine: Machine, spec: ServiceSpec, port: int) -> bool:
     """The holder may be exiting, and an engine in a VM releases a port some seconds after its container."""
 
     def is_free() -> bool:
-        return not context.machine.is_port_taken(port)
+        return not machine.is_port_taken(port)
 
     if spec.task_template.is_container:
-        await ask_engine(context, partial(wait_for_release, is_free=is_free))
+        await ask_engine(place, partial(wait_for_release, is_free=is_free))
     with trio.move_on_after(PORT_TAKEN_TIMEOUT_S):
         while not is_free():  # noqa: ASYNC110  (no event tells of a closed port)
             await trio.sleep(POLL_S)

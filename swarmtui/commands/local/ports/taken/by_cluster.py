@@ -3,30 +3,30 @@
 from collections.abc import Iterable
 from pathlib import Path
 
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.local.ports.taken.port import TakenPort
 from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port
 from swarmtui.objects.specs import PortConfig, ServiceSpec
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 PLAIN_UP = TypedCommand("up")
 
 
-async def find_other_cluster(context: Context, port: int, directory: Path) -> PortHolder | None:
+async def find_other_cluster(machine: Machine, port: int, directory: Path) -> PortHolder | None:
     """Return the port's holder if that belongs to another cluster than the one in this `.swarmtui/`."""
-    if not await context.machine.is_port_open(port):
+    if not await machine.is_port_open(port):
         return None
-    holder = context.machine.find_port_holder(port)
+    holder = machine.find_port_holder(port)
     return None if holder.cluster is None or holder.belongs_to(directory) else holder
 
 
-async def find_taken_by_clusters(context: Context, services: Iterable[ServiceSpec], directory: Path) -> list[TakenPort]:
+async def find_taken_by_clusters(machine: Machine, services: Iterable[ServiceSpec], directory: Path) -> list[TakenPort]:
     """Return the services' TCP ports that another cluster holds than the one in this `.swarmtui/`. Skip ranges."""
     taken_ports = []
     for spec in services:
         for config in _single_tcp_ports(spec):
-            holder = await find_other_cluster(context, config.published_port, directory)
+            holder = await find_other_cluster(machine, config.published_port, directory)
             if holder is not None:
                 taken_ports.append(TakenPort(spec.name, config.published_port, holder))
     return taken_ports

@@ -8,7 +8,7 @@ import trio
 
 from swarmtui.client.targets import has_process
 from swarmtui.commands.cluster.waiting.polling import POLL_S
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.local.ports.taken.port import TakenPort
 from swarmtui.health.obstacles import ObstacleRecords
@@ -19,6 +19,7 @@ from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 
 async def refuse_if_port_is_taken(
@@ -60,7 +61,7 @@ async def find_taken_by_programs(
         for config in filter(is_forwarded, spec.endpoint_spec.ports):
             port = config.published_port
             if port not in own_ports and await _stays_taken(context, port, timeout_s):
-                taken_ports.append(_taken_port(context, spec, port))
+                taken_ports.append(_taken_port(context.machine, spec, port))
     return taken_ports
 
 
@@ -71,7 +72,7 @@ async def find_taken_fixed_ports(context: Context, failed: Iterable[ServiceSpec]
     """
     bound_ports = ((spec, fixed_target_port(config)) for spec in failed for config in spec.endpoint_spec.ports)
     return [
-        _taken_port(context, spec, port)
+        _taken_port(context.machine, spec, port)
         for spec, port in bound_ports
         if port and await _is_taken_by_program(context, port)
     ]
@@ -79,11 +80,11 @@ async def find_taken_fixed_ports(context: Context, failed: Iterable[ServiceSpec]
 
 async def find_taken_by_program(context: Context, spec: ServiceSpec, port: int) -> TakenPort | None:
     """Return the port if such a program holds it now."""
-    return _taken_port(context, spec, port) if await _is_taken_by_program(context, port) else None
+    return _taken_port(context.machine, spec, port) if await _is_taken_by_program(context, port) else None
 
 
-def _taken_port(context: Context, spec: ServiceSpec, port: int) -> TakenPort:
-    return TakenPort(spec.name, port, context.machine.find_port_holder(port, loopback.IPV4))
+def _taken_port(machine: Machine, spec: ServiceSpec, port: int) -> TakenPort:
+    return TakenPort(spec.name, port, machine.find_port_holder(port, loopback.IPV4))
 
 
 async def _stays_taken(context: Context, port: int, timeout_s: float) -> bool:

@@ -7,7 +7,7 @@ from pathlib import Path
 import trio
 from msgspec import Struct
 
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.place import Place
 from swarmtui.commands.workspace.loading.inherited import inherited_variables
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
 from swarmtui.datadir.host_info import is_same_directory
@@ -18,6 +18,7 @@ from swarmtui.objects.states import PublishMode, TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.git import place_in_repository
 from swarmtui.util.prose import join_names
+lazy from swarmtui.commands.framework.machine_api import Machine
 lazy from swarmtui.inspection.port_lookup import find_holding_task
 
 ANSWER_TIMEOUT_S = 2.0  # for the other cluster, which may be suspended
@@ -42,15 +43,15 @@ class SharedPort(Struct, frozen=True):
 
 
 async def find_shared_ports(
-    context: Context, project: LoadedProject, services: Iterable[ServiceSpec]
+    place: Place, machine: Machine, project: LoadedProject, services: Iterable[ServiceSpec]
 ) -> list[SharedPort]:
     """Look at the settings with which these services of the project would start."""
     if project.file is None or project.selection is None:
         return []
-    others = _other_running_clusters(context, project)
+    others = _other_running_clusters(machine, project)
     if not others:
         return []
-    inherited = inherited_variables(project.file, project.env_file.parent, context.place.environment)
+    inherited = inherited_variables(project.file, project.env_file.parent, place.environment)
     table = project.ports.table if project.ports is not None else NO_MOVED_PORTS
     uses = []
     for spec in services:
@@ -58,7 +59,7 @@ async def find_shared_ports(
         without_check = set(settings_with_local_ports(spec, variables, with_health_check=False))
         for port, setting in settings_with_local_ports(spec, variables):
             uses.append((spec.name, setting, port, (port, setting) in without_check))
-    holders = await _find_holders(context, project.base, others, {port for _, _, port, _ in uses})
+    holders = await _find_holders(machine, project.base, others, {port for _, _, port, _ in uses})
     return [
         SharedPort(name, setting, port, holders[port], may_change_data)
         for name, setting, port, may_change_data in uses
@@ -82,24 +83,23 @@ def describe_shared_ports(shared_ports: Sequence[SharedPort]) -> list[str]:
 
 
 async def find_checkout_holders(
-    context: Context, project: LoadedProject, ports: Collection[int]
+    machine: Machine, project: LoadedProject, ports: Collection[int]
 ) -> Mapping[int, OtherCheckout]:
     """Return those of the ports that another checkout of the project holds."""
-    return await _find_holders(context, project.base, _other_running_clusters(context, project), ports)
+    return await _find_holders(machine, project.base, _other_running_clusters(machine, project), ports)
 
 
-def _other_running_clusters(context: Context, project: LoadedProject) -> list[Path]:
-    running = (cluster.directory for cluster in context.machine.clusters() if cluster.running)
+def _other_running_clusters(machine: Machine, project: LoadedProject) -> list[Path]:
+    running = (cluster.directory for cluster in machine.clusters() if cluster.running)
     return [directory for directory in running if not is_same_directory(directory, project.directory)]
 
 
 async def _find_holders(
-    context: Context, base: Path, others: Sequence[Path], ports: Collection[int]
+    machine: Machine, base: Path, others: Sequence[Path], ports: Collection[int]
 ) -> Mapping[int, OtherCheckout]:
     """Return the ports that a checkout of the project in `base` holds. `others` are the running `.swarmtui/`."""
     if not others:
         return {}
-    machine = context.machine
     clusters_at = {port: machine.find_port_holder(port).cluster for port in ports if await machine.is_port_open(port)}
     place = place_in_repository(base) if clusters_at else ""
     if not place:
@@ -110,7 +110,7 @@ async def _find_holders(
         unknown_ports = [port for port, holder in clusters_at.items() if holder is None]
         if not (held_ports or unknown_ports) or place_in_repository(directory.parent) != place:
             continue
-        tasks = await _running_tasks(context, directory)
+        tasks = await _running_tasks(machine, directory)
         for port in held_ports:
             holders[port] = _describe_holder(directory.parent, port, tasks)
         for port in _published_by_engine(tasks).intersection(unknown_ports):
@@ -118,9 +118,9 @@ async def _find_holders(
     return holders
 
 
-async def _running_tasks(context: Context, directory: Path) -> list[Task]:
+async def _running_tasks(machine: Machine, directory: Path) -> list[Task]:
     with trio.move_on_after(ANSWER_TIMEOUT_S), suppress(ExpectedError):
-        async with context.machine.connect(directory) as cluster:
+        async with machine.connect(directory) as cluster:
             return [task for task in await cluster.tasks.list() if task.status.state is TaskState.RUNNING]
     return []
 

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Iterator
 
 from swarmtui.commands.cluster.query.targets import has_process
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.ports.moved.choose import reachable_ports
 from swarmtui.commands.local.ports.taken.by_cluster import (
@@ -21,6 +21,7 @@ from swarmtui.objects.port_waits import guarded_dependencies, index_by_name
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.util.prose import join_names
 from swarmtui.wire.host_calls import PublishedPort
+lazy from swarmtui.commands.framework.machine_api import Machine
 
 
 async def explain_taken_ports(
@@ -51,19 +52,19 @@ async def explain_taken_ports(
         if callers := _name_callers(taken.service, processes):
             context.out.show(Note(f"{taken}, so {callers} may have used that program instead of {taken.service}"))
 
-    if with_advice and (advice := await taken_port_advice(context, project, failed)):
+    if with_advice and (advice := await taken_port_advice(context.machine, project, failed)):
         context.out.show(Note(advice))
 
 
-async def taken_port_advice(context: Context, project: LoadedProject, services: Collection[ServiceSpec]) -> str | None:
+async def taken_port_advice(machine: Machine, project: LoadedProject, services: Collection[ServiceSpec]) -> str | None:
     """Say how to run beside another cluster that holds a port of these services. Return None if none does."""
-    is_running = context.machine.is_running(project.directory)
+    is_running = machine.is_running(project.directory)
     for spec in services:
-        for taken in await find_taken_by_clusters(context, [spec], project.directory):
+        for taken in await find_taken_by_clusters(machine, [spec], project.directory):
             advice = other_cluster_advice(taken, spec, is_running=is_running)
             return f"to run beside {taken.holder}, {advice}"
     for port in reachable_ports(spec for spec in services if slot_ports(spec)):
-        if holder := await find_other_cluster(context, port, project.directory):
+        if holder := await find_other_cluster(machine, port, project.directory):
             return f"to run beside {holder}, {free_ports_advice(is_running=is_running)}"
     return None
 

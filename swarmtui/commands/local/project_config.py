@@ -6,7 +6,8 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
 from swarmtui.commands.framework.output import Document, Line, Note
@@ -26,7 +27,7 @@ STANDARD_OUTPUT = 1
 async def show_config(context: Context, arguments: Arguments) -> None:
     """Print the project as a cluster.toml on stdout, and any notes on stderr."""
     options = attrs.evolve(UpOptions.from_arguments(arguments), takes_new_name=True, with_manual_jobs=True)
-    project = load_project(context, options)
+    project = load_project(context.place, context.machine, options)
     if project.file is None or not project.paths:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
     _refuse_redirect_to_input(project.paths[0])
