@@ -1,21 +1,34 @@
 """Saves a cluster's state from any available manager to a backup file (`storage.backup`)."""
 
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Mapping
 from pathlib import Path
 
+import attrs
 import trio
 
 from swarmtui.client.errors import ClientError, NoLeader, NoQuorum, NotReached, Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.routing.hedged_requests import HedgedRequest
-from swarmtui.client.secrets import read_keyring
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.secrets_keys import find_keys, lock_for_backup, read_locked_keys
 from swarmtui.storage.backup import BackupRefused, BackupWriter, Head, Saved
+from swarmtui.storage.secrets_key import Keyring, SecretsKey
 from swarmtui.wire.node_calls import NodeReport, StatePiece, StreamState
 from swarmtui.wire.rules import NO_QUORUM
+lazy from swarmtui.datadir.unsealed_state import put_sealed
 
 REPORT_TIMEOUT_S = 2.0  # for the managers' status reports; a paused manager never answers
 PIECE_TIMEOUT_S = 5.0  # between pieces; a paused manager keeps its connection open but sends nothing
+
+
+@attrs.frozen
+class _Keys:
+    """The cluster's keys, and the two forms in which a backup may have them (`Head`)."""
+
+    keyring: Keyring
+    locked: Mapping[str, bytes]
+    plain: bytes
 
 
 async def save_backup(
@@ -32,7 +45,7 @@ async def save_backup(
     `node` selects the manager; by default the leader is tried first. With `stale`, no quorum is needed and the most
     up-to-date manager is tried first. Raises NoQuorum, NoLeader, Refused, NotReached.
     """
-    key = read_keyring(state.connections).encode() if with_secrets else b""
+    keys = _read_keys(Layout(state.connections.directory), with_secrets)
     if node:
         names = [node]
     elif stale:
@@ -46,7 +59,7 @@ async def save_backup(
             names.sort(key=survey.contact, reverse=True)
         name = names.pop(0)
         try:
-            return await _save_from(state, name, path, replace, stale, key)
+            return await _save_from(state, name, path, replace, stale, keys)
         except BackupRefused as error:
             raise Refused("file", str(error)) from None
         except ClientError as error:  # try the next manager
@@ -56,6 +69,21 @@ async def save_backup(
     if _is_no_quorum(failure):
         raise await _no_quorum_error(state)
     raise failure or state.connections.unreachable_error(len(state.connections.manifest.managers))
+
+
+def _read_keys(layout: Layout, with_secrets: bool) -> _Keys:
+    """Raises Refused."""
+    try:
+        keyring = find_keys(layout)
+        if not keyring.keys:  # A cluster of an early release may have none.
+            keyring = Keyring((SecretsKey(),))
+        if with_secrets:
+            return _Keys(keyring, read_locked_keys(layout), keyring.encode())
+        return _Keys(keyring, lock_for_backup(layout, keyring), b"")
+    except OSError as error:
+        problem = f"cannot encrypt the backup: {error.filename}: {error.strerror}"
+        advice = "" if with_secrets else "; repair that, or put the key into the backup with --with-secrets"
+        raise Refused("key", problem + advice) from None
 
 
 async def _managers_by_progress(state: ReplicatedState) -> list[str]:
@@ -84,12 +112,13 @@ def _is_no_quorum(failure: ClientError | None) -> bool:
     return isinstance(failure, Refused) and failure.rule == NO_QUORUM
 
 
-async def _save_from(state: ReplicatedState, name: str, path: Path, replace: bool, stale: bool, key: bytes) -> Saved:
-    """Write the state of the manager `name` to `path`. `key` is the key for secrets to include, or b"".
+async def _save_from(state: ReplicatedState, name: str, path: Path, replace: bool, stale: bool, keys: _Keys) -> Saved:
+    """Write the state of the manager `name` to `path`.
 
     `replace` allows overwriting an existing file. With `stale`, the manager does not consult a quorum.
     """
     writer: BackupWriter | None = None
+    unsealed: list[bytes] = []
     try:
         async for piece in _receive_pieces(state, name, stale):
             if writer is None:
@@ -101,11 +130,17 @@ async def _save_from(state: ReplicatedState, name: str, path: Path, replace: boo
                     saved_by=name,
                     manifest=state.connections.manifest,
                     stale=stale,
-                    secrets_key=key,
+                    secrets_key=keys.plain,
+                    locked_keys=keys.locked,
                 )
                 writer = BackupWriter(path, head, replace=replace)
-            writer.put(piece.data)
+            if piece.sealed:
+                writer.put(piece.data)
+            else:
+                unsealed.append(piece.data)
             if piece.last:
+                if unsealed:
+                    await _put_unsealed(writer, unsealed, keys.keyring)
                 return await trio.to_thread.run_sync(writer.finish)
         raise Refused("broken", f"{name} disconnected before sending the whole state; try again")
     finally:
@@ -113,9 +148,16 @@ async def _save_from(state: ReplicatedState, name: str, path: Path, replace: boo
             writer.close()
 
 
+async def _put_unsealed(writer: BackupWriter, chunks: list[bytes], keyring: Keyring) -> None:
+    try:
+        await trio.to_thread.run_sync(put_sealed, writer, chunks, keyring)
+    except ValueError as error:
+        raise Refused("broken", f"cannot read the cluster's state: {error}") from None
+
+
 async def _receive_pieces(state: ReplicatedState, name: str, stale: bool) -> AsyncIterator[StatePiece]:
     """Yield a manager's state in pieces. There is no overall timeout, but a stall raises NotReached."""
-    call = StreamState(stale=stale)
+    call = StreamState(stale=stale, sealed=True)
     answers = state.connections.stream(name, call)
     # The manager confirms with a quorum before it sends the first piece, so allow extra time.
     timeout_s = PIECE_TIMEOUT_S if stale else PIECE_TIMEOUT_S + call.timeout_s

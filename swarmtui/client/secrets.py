@@ -194,31 +194,20 @@ def staging_operation(
     name: str,
     data: Data,
     labels: Mapping[str, str],
-    *,
-    may_hold_variables: bool = False,
 ) -> Create | Update | None:
     """Return the write after which this is the newest value, or None if it already is. Raises Refused."""
     record = values._new_record(name, data, labels, newest)
-    if isinstance(record, Config):
-        record = attrs.evolve(record, may_hold_variables=may_hold_variables)
     if newest is None:
         return Create(record)
-    if isinstance(newest, Config) and _lacks_value_or_seal(newest, record):
-        filled = attrs.evolve(newest, data=record.data, sealed="", may_hold_variables=True)
-        return Update(filled, version=newest.version)
+    # Fill in a lost value and keep its ID. A new ID would update the services that use it, and run finished jobs again.
+    if isinstance(newest, Config) and newest.sealed:
+        return Update(attrs.evolve(newest, data=record.data, sealed="", labels=record.labels), version=newest.version)
     if isinstance(newest, Secret) and is_value_lost(values, newest):
-        # Fill in the value and keep the ID. A new ID would update the services that use the secret, and run finished
-        # jobs again.
-        return Update(values._with_data(newest, _to_bytes(data)), version=newest.version)
+        filled = values._with_data(attrs.evolve(newest, labels=record.labels), _to_bytes(data))
+        return Update(filled, version=newest.version)
     if _has_same_content(newest, record):
         return None
     return Create(attrs.evolve(record, generation=newest.generation + 1))
-
-
-def _lacks_value_or_seal(stored: Config, new: Config) -> bool:
-    """Whether the config's key is lost, or an earlier release has stored the same value without sealing it."""
-    is_unsealed = new.may_hold_variables and not stored.may_hold_variables
-    return bool(stored.sealed) or (is_unsealed and _has_same_content(stored, new))
 
 
 def is_value_lost(values: Values[Any], secret: Secret) -> bool:

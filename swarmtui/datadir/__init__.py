@@ -9,7 +9,8 @@ built_images                 which project directory built the image of a name
 volume_lock                  keeps `down --volumes` from deleting what a `run` is using
 credentials, certificates    loading and renewing certificates
 task_copies                  the copies of private files for tasks that run as another user
-secrets_keys                 the key that encrypts secrets
+secrets_keys                 the key that encrypts secrets, the log and backups
+unsealed_state               encrypts the backup of a cluster that runs an earlier release
 private_files                the directory outside the project that holds certificates, keys and the tasks' files
 members                      whether a manager was removed from the cluster
 temporary_clusters           the clusters that `swarmtui.start` runs for a project

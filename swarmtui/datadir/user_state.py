@@ -24,6 +24,11 @@ def user_key_path() -> Path:
     return state_directory() / f"user-{os.getuid()}.key"
 
 
+def key_advice() -> str:
+    """Say how to open what another user's key has encrypted, or one that was lost."""
+    return f"copy the earlier key to {user_key_path()} and run: swarmtui down && swarmtui up"
+
+
 def registry_directory() -> Path:
     """Return the directory in which `up` registers each cluster (`client.discovery`)."""
     return state_directory() / "clusters"

@@ -24,6 +24,7 @@ from swarmtui.datadir.certificates import Renewals, provide_node_files
 from swarmtui.datadir.credentials import load_role_credentials
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.given.file import finish_upgrade, read_given
+from swarmtui.datadir.markers.value_files import seal_value_files
 from swarmtui.datadir.members import why_removed
 from swarmtui.datadir.output_directory import journal_directory, prune_orphans, prune_task_output
 from swarmtui.datadir.private_files import provide_private_files
@@ -105,6 +106,7 @@ class Host:
         self.node_registry = NodeRegistry(self.layout, manifest, events)
         provide_private_files(self.layout, manifest)
         finish_upgrade(directory)
+        seal_value_files(directory)
         self._credentials = load_role_credentials(directory, "host")
         self._node_client = NodeClient(self._credentials)
         self._feed = Feed(manifest.managers, self._node_client, self._on_records_changed)

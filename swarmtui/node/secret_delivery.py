@@ -3,6 +3,7 @@
 from pathlib import Path
 
 from swarmtui.datadir.layout import NodeLayout
+from swarmtui.datadir.user_state import key_advice
 from swarmtui.objects.dispatch import ValueGiven, ValueWanted
 from swarmtui.objects.records import Config, Secret, Task
 from swarmtui.objects.sealed_specs import KEY_IS_LOST
@@ -39,7 +40,7 @@ def _plaintext(record: Secret | Config | None, directory: Path) -> bytes:
         raise _Unavailable("was removed")
     if isinstance(record, Config):
         if record.sealed:
-            raise _Unavailable(KEY_IS_LOST)
+            raise _Unavailable(f"{KEY_IS_LOST}; set it again with swarmtui config update, or {key_advice()}")
         return record.data
     authority = NodeLayout(directory).cluster.authority
     try:
@@ -50,6 +51,5 @@ def _plaintext(record: Secret | Config | None, directory: Path) -> bytes:
     if not keyring.keys:
         raise _Unavailable(f"cannot be decrypted: {authority / KEY_FILE} is gone; run: swarmtui down && swarmtui up")
     if value is None:
-        advice = f"set it again with: swarmtui secret update {record.name} FILE"
-        raise _Unavailable(f"was encrypted with a key that this cluster does not have; {advice}")
+        raise _Unavailable(f"{KEY_IS_LOST}; set it again with: swarmtui secret update {record.name} FILE")
     return value

@@ -7,6 +7,7 @@
     slots/, health, counting                    how a slot and a service are doing
     causes, older_wording                       why a task is in its state; the text of releases that lack a field
     programs                                    the commands, variables and images of a task, its steps and its hooks
+    sealed_specs, open_fields                   what is encrypted on the disk, and what is not
     credentials/                                finding and hiding passwords and tokens
     comparing/                                  comparing and merging specs
     faults/, moved_ports/                       injected faults; ports with new numbers

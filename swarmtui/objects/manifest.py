@@ -99,6 +99,7 @@ class Manifest:
     uses_compose_names: bool = False  # whether containers get Compose's names; False if created before 0.7.0
     is_linked_worktree: bool = False  # if so, only the main git worktree uses Compose's names for volumes
     created_by: str = ""  # the version that created the cluster; "" before 0.8.0
+    seals_all_texts: bool = False  # whether its log has done so from the start; False if created by 0.21.0 or earlier
     format: int = MANIFEST_FORMAT
 
     @property

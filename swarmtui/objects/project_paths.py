@@ -33,6 +33,8 @@ def rewrite_mount(mount: Mount, rewrite: Rewrite) -> Mount:
 
 def rewrite_task(spec: TaskSpec, rewrite: Rewrite) -> TaskSpec:
     container = spec.container_spec
+    if container.sealed:
+        return spec  # After a change, it could not be opened when its key is back.
     if spec.is_container:
         container = attrs.evolve(container, mounts=tuple(rewrite_mount(mount, rewrite) for mount in container.mounts))
     else:

@@ -24,7 +24,7 @@ Other modules:
     recovery           makes one manager the only voter after permanent quorum loss
     salvage            does the same from what is readable of a damaged log
     journal            recent events
-    secrets_key        the key that encrypts secrets
+    secrets_key        the key that encrypts secrets and sealed parts
     deletion, errors   removal of obsolete files, and the exceptions
 
 This code is synchronous and runs on one thread at a time (`worker`), except that another thread may read and write

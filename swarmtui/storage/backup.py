@@ -5,15 +5,15 @@
     chunks of the state, each `length u32 | bytes`, ended by a length of 0
     SHA-256 of all the above
 
-The state is an opaque snapshot (`store.snapshot`). The file is written under a temporary name, synced and renamed. Only
-its owner can read it, because it contains keys and environments. It is verified in full before it is used.
+The state is an opaque snapshot (`store.snapshot`). It is sealed as the log is, except in format 1. The file is written
+under a temporary name, synced and renamed, and only its owner can read it. It is verified in full before it is used.
 """
 
 import contextlib
 import hashlib
 import os
 import struct
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import BinaryIO
 
@@ -25,7 +25,8 @@ from swarmtui.storage.errors import StorageError
 from swarmtui.storage.files import REAL
 from swarmtui.util import file_status
 
-BACKUP_FORMAT = 1
+BACKUP_FORMAT = 2
+OLDEST_FORMAT = 1
 HEAD_BYTES_MAX = 1024 * 1024
 CHUNK_BYTES_MAX = 8 * 1024 * 1024
 PRIVATE_FILE = 0o600
@@ -63,6 +64,8 @@ class Head:
     manifest: Manifest
     stale: bool = False  # not confirmed by a quorum, so acknowledged writes may be missing
     secrets_key: bytes = attrs.field(default=b"", repr=False)  # included only on request
+    # The same key, encrypted with each user's key of that name, as in `.swarmtui/keys/`
+    locked_keys: Mapping[str, bytes] = attrs.field(factory=dict, repr=False)
 
 
 @attrs.frozen
@@ -187,7 +190,7 @@ def _read_header(path: Path, file: BinaryIO) -> Head:
         raise BackupRefused(
             path, f"has backup format {version}, this version reads {BACKUP_FORMAT}: use a newer swarmtui"
         )
-    if version != BACKUP_FORMAT or length > HEAD_BYTES_MAX:
+    if version < OLDEST_FORMAT or length > HEAD_BYTES_MAX:
         raise BackupRefused(path, "is damaged: invalid header")
     try:
         return decode(_read_exactly(path, file, length), Head)

@@ -22,6 +22,7 @@ from typing import Any
 import attrs
 
 from swarmtui.objects.operations import SESSION_RESULTS_MAX, Result, Verdict
+from swarmtui.store.differences import without_changes
 
 SESSIONS_MAX = 4096
 SESSION_IDLE_S = 3600.0  # measured by the log entries' timestamps
@@ -105,6 +106,7 @@ class Sessions:
         if result.verdict is Verdict.DONE and not result.skipped:
             results[serial] = result.index
         else:
+            result = _as_stored(result)
             results[serial] = result
             session.text_length += len(result.text)
         self._result_count += 1
@@ -186,6 +188,11 @@ def decode_session_row(row: Any) -> tuple[int, int, float, int, dict[int, Stored
     return id, since, float(used), lowest, {_check_serial(serial): _decode_result(result) for serial, result in results}
 
 
+def _as_stored(result: Result) -> Result:
+    """Leave out the changes that a conflict quotes, as they may hold passwords. Snapshots of 0.21.0 still have them."""
+    return attrs.evolve(result, text=without_changes(result.text))
+
+
 def _encode_result(result: StoredResult) -> Any:
     if isinstance(result, int):
         return result
@@ -200,7 +207,7 @@ def _decode_result(plain: Any) -> StoredResult:
     has_versions = all(version is None or type(version) is int for version in (expected, actual))
     if not has_numbers or type(text) is not str or not has_versions:
         raise TypeError(f"session result {plain!r} has fields of the wrong type")
-    return Result(Verdict(verdict), index, text, expected, actual, skipped)
+    return _as_stored(Result(Verdict(verdict), index, text, expected, actual, skipped))
 
 
 def _check_serial(serial: Any) -> int:

@@ -29,6 +29,7 @@ from swarmtui.objects.operations import (
     Update,
 )
 from swarmtui.objects.records import TABLES, Config, KeyValue, Lease, Node, Record, Secret, Service, Task
+from swarmtui.objects.sealed_specs import KEY_IS_LOST, changes_lost_program
 from swarmtui.objects.service_size import SERVICE_BYTES_MAX, describe_excess_size
 from swarmtui.objects.specs import (
     NAME_LENGTH_MAX,
@@ -69,6 +70,8 @@ def check(
         return f"session requests are numbered from 1, not {transaction.serial}"
     for operation in transaction.operations:
         fault = next(_CHECKS[type(operation)](operation), None)
+        if fault is None and isinstance(operation, Update):
+            fault = next(_check_lost_program(operation.record, find_service), None)
         if fault is not None:
             return fault
     if encoded_bytes is None:
@@ -116,6 +119,15 @@ def _check_update(operation: Update) -> Faults:
     if operation.version is None and operation.spec_version is None:
         yield f"an update of {operation.record.TABLE} {operation.record.id} must name the version that it replaces"
     yield from _check_record(operation.record)
+
+
+def _check_lost_program(record: Record, find_service: FindService) -> Faults:
+    if not isinstance(record, Service):
+        return
+    stored = find_service(record.id)
+    if stored is not None and changes_lost_program(record.spec, stored):
+        advice = "bring the key back, or remove the service and create it again"
+        yield f"the program of {record.name} cannot be changed, because it {KEY_IS_LOST}; {advice}"
 
 
 def _check_service_size(operation: Operation, find_service: FindService) -> Faults:

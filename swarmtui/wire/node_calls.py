@@ -310,11 +310,13 @@ class TakeSnapshot(Struct, frozen=True):
 class StreamState(Struct, frozen=True):
     """Request the whole store at one linearizable index as a stream of StatePiece, for a backup. Includes all secrets.
 
-    With `stale`, the node sends its local state without consulting a quorum.
+    With `stale`, the node sends its local state without consulting a quorum. With `sealed`, it seals the state as on
+    its disk; releases up to 0.21.0 ignore that.
     """
 
     timeout_s: float = 5.0
     stale: bool = False
+    sealed: bool = False
 
 
 class StatePiece(Struct, frozen=True):
@@ -324,6 +326,7 @@ class StatePiece(Struct, frozen=True):
     term: int
     data: bytes = b""
     last: bool = False
+    sealed: bool = False
 
 
 @attrs.frozen

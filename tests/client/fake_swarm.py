@@ -271,8 +271,8 @@ class FakeNode:
     async def _state(self):
         if self.is_silent:
             await trio.sleep_forever()
-        yield StatePiece(self.applied, self.term, b"state")
-        yield StatePiece(self.applied, self.term, last=True)
+        yield StatePiece(self.applied, self.term, b"state", sealed=True)
+        yield StatePiece(self.applied, self.term, last=True, sealed=True)
 
     async def _output(self, call: TaskOutput):
         if self.is_silent:

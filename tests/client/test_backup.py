@@ -25,8 +25,8 @@ def state_source(monkeypatch):
     async def state(node: FakeNode, call: StreamState):
         if node.stale and not call.stale:
             raise CallRejected("no-quorum", NO_QUORUM_MESSAGE)
-        yield StatePiece(node.applied, node.term, node.entry.name.encode())
-        yield StatePiece(node.applied, node.term, last=True)
+        yield StatePiece(node.applied, node.term, node.entry.name.encode(), sealed=True)
+        yield StatePiece(node.applied, node.term, last=True, sealed=True)
 
     def answer(node: FakeNode, call, who):
         return how.state(node, call) if isinstance(call, StreamState) else plain(node, call, who)
@@ -103,7 +103,7 @@ async def test_a_stalled_transfer_names_the_manager_and_leaves_no_file(
 
     async def state(node: FakeNode, call: StreamState):
         for _ in range(pieces):
-            yield StatePiece(node.applied, node.term, b"some of it")
+            yield StatePiece(node.applied, node.term, b"some of it", sealed=True)
         await trio.sleep_forever()
 
     state_source.state = state
@@ -123,8 +123,8 @@ async def test_a_slow_transfer_that_keeps_progressing_does_not_time_out(
     async def state(node: FakeNode, call: StreamState):
         for _ in range(8):
             await trio.sleep(0.1)
-            yield StatePiece(node.applied, node.term, b"x")
-        yield StatePiece(node.applied, node.term, last=True)
+            yield StatePiece(node.applied, node.term, b"x", sealed=True)
+        yield StatePiece(node.applied, node.term, last=True, sealed=True)
 
     state_source.state = state
     monkeypatch.setattr("swarmtui.client.backup.PIECE_TIMEOUT_S", 0.5)

@@ -85,7 +85,7 @@ def test_a_newer_format_is_refused_with_both_numbers(tmp_path: Path, monkeypatch
     monkeypatch.setattr("swarmtui.storage.backup.BACKUP_FORMAT", 9)
     save(tmp_path / "x")
     monkeypatch.undo()
-    with pytest.raises(BackupRefused, match="has backup format 9, this version reads 1: use a newer swarmtui"):
+    with pytest.raises(BackupRefused, match="has backup format 9, this version reads 2: use a newer swarmtui"):
         check_backup(tmp_path / "x")
 
 

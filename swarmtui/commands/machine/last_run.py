@@ -5,7 +5,7 @@ read before the shutdown, so each task's final status comes from the task's own 
 `down` and the next start delete the file.
 """
 
-from collections.abc import AsyncGenerator, Callable
+from collections.abc import AsyncGenerator
 from functools import partial
 from pathlib import Path
 
@@ -21,9 +21,10 @@ from swarmtui.commands.framework.output import Note, Output
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.exited import EXITED_NAME
 from swarmtui.datadir.markers.marker import Marker
+from swarmtui.datadir.markers.sealed_marker import sealed_marker
 from swarmtui.datadir.secrets_keys import read_sealer
 from swarmtui.objects.encoding.codec import decode, encode
-from swarmtui.objects.records import AnyRecord, Node, Service, Task, TaskStatus
+from swarmtui.objects.records import AnyRecord, Node, Task, TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.node_calls import Consistency, Records
@@ -67,22 +68,13 @@ def save_run(out: Output, directory: Path, run: SavedRun | None, *, only_logs: b
 
 
 def _marker(directory: Path) -> Marker[SavedRun]:
-    return Marker(directory / EXITED_NAME, partial(_encode_sealed, directory), partial(_decode_sealed, directory))
+    return sealed_marker(directory, directory / EXITED_NAME, encode, partial(_decode, directory))
 
 
-def _encode_sealed(directory: Path, saved: SavedRun) -> bytes:
-    """Seal the same parts as in the log, because this file is in the project's directory too."""
-    sealer = read_sealer(directory)
-    services = {record.id: record for record in saved.records.records if isinstance(record, Service)}
-    return encode(_with_records(saved, lambda record: sealer.seal(record, services.get)))
-
-
-def _decode_sealed(directory: Path, data: bytes) -> SavedRun:
-    return _with_records(decode(data, SavedRun), read_sealer(directory).open)
-
-
-def _with_records(saved: SavedRun, change: Callable[[AnyRecord], AnyRecord]) -> SavedRun:
-    records = tuple(map(change, saved.records.records))
+def _decode(directory: Path, data: bytes) -> SavedRun:
+    """0.21.0 sealed parts of the records, and not the whole file."""
+    saved = decode(data, SavedRun)
+    records = tuple(map(read_sealer(directory).open, saved.records.records))
     return attrs.evolve(saved, records=attrs.evolve(saved.records, records=records))
 
 

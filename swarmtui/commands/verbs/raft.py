@@ -1,6 +1,6 @@
 """`raft log | state | transfer | snapshot`: inspect Raft, transfer leadership and take snapshots."""
 
-import shlex
+from collections.abc import Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -13,7 +13,10 @@ from swarmtui.commands.framework.command import Arguments, Command, Completes, R
 from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row
+from swarmtui.datadir.user_state import user_key_path
 from swarmtui.health.managers.quorum import PRE_VOTE
+from swarmtui.objects.file_labels import FILE_LABEL
+from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.util.errors import ExpectedError
@@ -219,7 +222,7 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     }
     text = f"saved {context.cluster.manifest.name} at index {saved.head.index} to {path}, {saved.size_bytes} bytes"
     context.out.show(Document(value, text))
-    tables = await fetch(context, "secret", "service")
+    tables = await fetch(context, "secret", "config", "service")
     volumes = context.cluster.directory / VOLUMES_DIRECTORY
     if any(volumes.glob("*")):
         context.out.show(Note(f"volumes are not included; copy {volumes} while their services are stopped"))
@@ -230,21 +233,28 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
         report = await context.cluster.report(saved.head.saved_by, REPORT_TIMEOUT_S)
         last = report.last if report is not None else 0
         context.out.show(Note(_stale_backup_warning(saved.head.saved_by, saved.head.index, last)))
-    if tables.values and not (with_secrets or without_secrets):
-        _fail_for_handmade_secrets(context, arguments, tables)
+    if (tables.services or tables.values) and not (with_secrets or without_secrets):
+        _say_what_needs_the_key(context, tables)
 
 
-def _fail_for_handmade_secrets(context: Context, arguments: Arguments, tables: TableSnapshot) -> None:
-    """Raise CommandFailed if a secret would be lost in a restore, because no file supplies it again."""
-    supplied = find_supplied_values(context, tables.services)
-    if names := sorted({value.name for value in tables.values if (value.TABLE, value.name.lower()) not in supplied}):
-        words = ["--stale"] if arguments.get_flag("stale") else []
-        words += ["--force", "--with-secrets", arguments.get_text("file")]
-        problem = f"the backup cannot restore the value of {join_names(names)}, which no file supplies"
-        advice = (
-            f"accept that next time with --without-secrets, or run: swarmtui raft snapshot save {shlex.join(words)}"
-        )
-        raise CommandFailed(f"{problem}; {advice}")
+def _say_what_needs_the_key(context: Context, tables: TableSnapshot) -> None:
+    """Name what another machine could restore only from the project's files, and what it could not restore at all."""
+    supplied = find_supplied_values(context, tables.services) if tables.values else {}
+    from_files = _names_with_kinds(service for service in tables.services if FILE_LABEL in service.spec.labels)
+    from_files |= _names_with_kinds(value for value in tables.values if (value.TABLE, value.name.lower()) in supplied)
+    by_hand = _names_with_kinds((*tables.services, *tables.values)) - from_files
+    problems = []
+    if from_files:
+        problems.append(f"needs the project's files and variables to restore {join_names(sorted(from_files))}")
+    if by_hand:
+        problems.append(f"cannot restore {join_names(sorted(by_hand))}, which no file supplies")
+    for problem in problems:
+        context.out.show(Note(f"without your key, another machine {problem}"))
+    context.out.show(Note(f"to restore everything elsewhere, keep a copy of {user_key_path()}, or use --with-secrets"))
+
+
+def _names_with_kinds(records: Iterable[Service | Secret | Config]) -> set[str]:
+    return {f"{record.TABLE} {record.name}" for record in records}
 
 
 def _stale_backup_warning(manager: str, applied_index: int, last_index: int) -> str:
@@ -294,8 +304,9 @@ COMMANDS: tuple[Command, ...] = (
         name=("raft", "snapshot", "save"),
         summary="Back up the cluster state to FILE, for up --restore",
         detail="Saves services, keys and secrets at a single log index, including every write acknowledged so far. "
-        "The file is written atomically and only its owner can read it. Requires a quorum; if the majority "
-        "is lost, use --stale to save what remains before swarm init --force-new-cluster.",
+        "The file is written atomically, and only your own key decrypts the programs, configs and secrets in it. "
+        "Requires a quorum; if the majority is lost, use --stale to save what remains before "
+        "swarm init --force-new-cluster.",
         parameters=(
             option("--node", "Manager to back up (default: the leader)", metavar="NODE", completes=Completes.NODE),
             flag(
@@ -303,8 +314,8 @@ COMMANDS: tuple[Command, ...] = (
                 "Back up NODE, or the most up-to-date reachable manager, without a quorum; acknowledged writes may "
                 "be missing",
             ),
-            flag("--with-secrets", "Include the encryption key; anyone with FILE can then read the secrets"),
-            flag("--without-secrets", "Succeed although the secrets that were made by hand cannot be restored"),
+            flag("--with-secrets", "Include the encryption key; anyone with FILE can then read all passwords"),
+            flag("--without-secrets", "Do not list what another machine could not restore without your key"),
             flag("-f --force", "Replace FILE if it exists"),
             positional("file", completes=Completes.FILE),
         ),

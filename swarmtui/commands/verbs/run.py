@@ -41,6 +41,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.place import Place
 from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.workspace.loading.temporary_rules import refuse_project_files
+from swarmtui.datadir.user_state import key_advice
 from swarmtui.objects.addresses import published_addresses
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.image_pins import built_image
@@ -283,7 +284,7 @@ def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dic
             return _with_image(merged, image)
         return merged
     if service is not None and is_key_lost(service.spec):
-        raise CommandFailed(f"{name} {KEY_IS_LOST}")
+        raise CommandFailed(f"{name} {KEY_IS_LOST}; apply its file again if it has one, or {key_advice()}")
     return service.spec if service is not None else file_specs[name]
 
 

@@ -1,7 +1,7 @@
 """`secret` and `config`: Docker's `create | ls | inspect | rm`, and `update`, which Docker does not have."""
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from functools import partial
 
@@ -33,7 +33,9 @@ from swarmtui.commands.framework.options.service import LABEL
 from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.framework.place import Place
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND, DETACH
+from swarmtui.datadir.user_state import key_advice
 from swarmtui.objects.records import Config, Secret, Service
+from swarmtui.objects.sealed_specs import KEY_IS_LOST
 from swarmtui.objects.secret_references import (
     BYTES_MAX,
     KINDS,
@@ -95,13 +97,16 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, kind, Service.TABLE)
     records = select_values(tables.values, arguments.repeated(FILTER))
     context.out.show(value_listing(kind, records, tables.services, tables.row_format(context, arguments)))
-    for record in records:
-        if isinstance(record, Secret) and not arguments.get(QUIET) and _is_lost(context.cluster, record):
-            note = (
-                f"{record.name} was encrypted with a key that this cluster does not have; "
-                f"set it again with: swarmtui secret update {record.name} FILE"
-            )
-            context.out.show(Note(note))
+    if not arguments.get(QUIET):
+        _note_lost_values(context, records)
+
+
+def _note_lost_values(context: Context, values: Iterable[Secret | Config]) -> None:
+    for value in values:
+        is_lost = _is_lost(context.cluster, value) if isinstance(value, Secret) else value.sealed
+        if is_lost:
+            advice = f"set it again with swarmtui {value.TABLE} update {value.name} FILE, or {key_advice()}"
+            context.out.show(Note(f"{value.name} {KEY_IS_LOST}; {advice}"))
 
 
 def _is_lost(cluster: Cluster, secret: Secret) -> bool:
@@ -128,6 +133,7 @@ async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None
     objects = [{**to_api_json(record), **(STALE if tables.stale else {})} for record in records]
     pretty = "\n\n".join(map(pretty_secret_or_config, records)) if arguments.get_flag("pretty") else ""
     context.out.show(Inspection(objects, pretty))
+    _note_lost_values(context, records)
     report_missing(context.out, missing)
 
 

@@ -1,7 +1,8 @@
 """The files in `.swarmtui/` that carry a decision from one process to another, outside Raft.
 
 They hold what is true only on this machine, or what must be known while there is no leader. Their names and contents
-are part of the data format. `marker` reads and writes them. `down --volumes` deletes all of them, with the directory.
+are part of the data format. `marker` reads and writes them, and `sealed_marker` encrypts those that may quote a
+password. `down --volumes` deletes all of them, with the directory.
 The last column says when a file is deleted or replaced before that.
 
 module           file                  written by             read by                 deleted or replaced

@@ -4,7 +4,9 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.datadir.markers.marker import Marker, record_marker
+from swarmtui.datadir.markers.marker import Marker
+from swarmtui.datadir.markers.sealed_marker import sealed_marker
+from swarmtui.objects.encoding.codec import decode, encode
 from swarmtui.objects.records import Task
 
 STEP_RUNS_NAME = "pre-start"
@@ -31,4 +33,5 @@ def step_run_directory(directory: Path, service: str) -> Path:
 
 
 def step_run_marker(directory: Path, service: str) -> Marker[StepRun]:
-    return record_marker(step_run_directory(directory, service) / "run.json", StepRun)
+    path = step_run_directory(directory, service) / "run"
+    return sealed_marker(directory, path, encode, lambda data: decode(data, StepRun))

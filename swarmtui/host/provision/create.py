@@ -316,6 +316,7 @@ def _build_manifest(definition: ClusterFile, layout: Layout, files: Sequence[str
         uses_compose_names=bool(definition.compose_project),
         is_linked_worktree=definition.is_linked_worktree,
         created_by=__version__,
+        seals_all_texts=True,
     )
 
 

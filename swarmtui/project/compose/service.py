@@ -270,7 +270,7 @@ def read_env_files(table: FileTable, inputs: ServiceInputs) -> dict[str, str]:
                 table.problems.errors.append(MissingEnvFile(table.at("env_file"), message))
         except ValueError as error:
             table.refuse("env_file", str(error))
-    secret_names = secret_variables(inputs.sources)  # must not enter a spec, which is stored unencrypted
+    secret_names = secret_variables(inputs.sources)  # must not enter a spec, which clients can read
     return {key: text for key, text in variables.items() if key not in secret_names}
 
 

@@ -374,7 +374,7 @@ async def test_a_backup_warns_that_it_lacks_container_volumes(run_command, clust
     for name, mounts in {"db": (Mount(MountType.VOLUME, "data", "/data"),), "web": ()}.items():
         template = TaskSpec(ContainerSpec(image="box", mounts=mounts), runtime=Runtime.CONTAINER)
         cluster.add_service(Service(id=name.ljust(25, "0"), spec=ServiceSpec(name=name, task_template=template)))
-    _, note = (await run_command("raft snapshot save b.swarm")).items
+    _, note = (await run_command("raft snapshot save --without-secrets b.swarm")).items
     assert note == Note("container volumes are not included; back up the data of db separately")
 
 

@@ -10,12 +10,14 @@ import msgspec
 
 from swarmtui.objects import records, specs, states
 
-FORMER_FIELDS = ("stopped", "held", "left_out")  # of a Service; now properties
+# These are now properties.
+FORMER_FIELDS = {records.Service: ("stopped", "held", "left_out"), records.Config: ("may_hold_variables",)}
 
 
 def record_fields(methods: Iterable[Any]) -> Iterator[str]:
     """Yield names such as `Service.spec` for the documented modules, the methods' results and all that they contain."""
-    yield from (f"Service.{name}" for name in FORMER_FIELDS if hasattr(records.Service, name))
+    for cls, names in FORMER_FIELDS.items():
+        yield from (f"{cls.__name__}.{name}" for name in names if hasattr(cls, name))
     pending = [method.__annotations__["return"] for method in methods]
     for module in (records, specs, states):
         pending += [kind for _, kind in inspect.getmembers(module, inspect.isclass)]

@@ -96,19 +96,18 @@ async def test_without_the_key_no_task_starts_with_a_wrong_value_and_up_repairs_
     await up(world, "made-up", "stack deploy -c stack.yaml shop")
     for line in ("kv put colour red", "scale web=2", "service update --env-add MODE=dev web"):
         await world.must(line)
-    await world.must("service create --name manual --env MODE=manual -- sleep infinity")
     await lose_state_directory(world)
 
     said = (await world.run("up -d", environment={"PASSWORD": "made-up"})).error
 
     assert "web: the file overrides manual changes to: the program and its variables, whose key is lost" in said
-    await world.until(lambda: len(world.running("web")) == 2 and world.running("manual"), 10, "the repair")
+    await world.until(lambda: len(world.running("web")) == 2, 10, "the repair")
     assert all("made-up-variable" in task.environment["DATABASE_URL"] for task in world.running("web"))
     assert web(world).spec.labels["basic-auth"] == "made-up-label"
     assert (await world.must("kv get colour")).strip() == "red"
     assert world.running("shop_web") == []
     assert "a key that this cluster does not have" in await world.must("service ps --no-trunc shop_web")
-    assert "swarmtui stack deploy" in (await world.run("run shop_web true", environment={"PASSWORD": "x"})).error
+    assert "apply its file again" in (await world.run("run shop_web true", environment={"PASSWORD": "x"})).error
 
     await up(world, "made-up", "stack deploy -c stack.yaml shop")
     await world.until(lambda: world.running("shop_web"), 10, "the stack's repair")
@@ -168,15 +167,82 @@ async def test_a_label_that_a_template_copies_into_the_task_is_sealed(world: Wor
 
 
 @simulated
-async def test_up_seals_the_generations_of_a_config_that_were_stored_in_plain_text(world: World) -> None:
+async def test_what_was_made_by_hand_waits_for_its_key(world: World) -> None:
+    await make_by_hand(world)
+    key = user_key(world).read_bytes()
+    await lose_state_directory(world)
+
+    await up(world, "made-up")
+
+    await assert_waits_for_key(world)
+    assert "bring the key back" in await world.must_fail("service update -d --env-add B=1 hand")
+    await world.must("scale -d hand=2")
+    await world.must("raft snapshot")
+    await bring_key_back(world, key)
+    await assert_has_what_was_made_by_hand(world, replicas=2)
+
+
+@pytest.mark.parametrize("option", ["", "--with-secrets"])
+@simulated
+async def test_a_backup_restores_everything_with_the_users_key_or_its_own(world: World, option: str) -> None:
+    await make_by_hand(world)
+    await world.must(f"raft snapshot save {option} backup.swarm")
+    assert files_with(world, "made-up") == []
+    await world.must("down --volumes")
+    if option:
+        shutil.rmtree(world.environment["XDG_STATE_HOME"])
+    await up(world, "made-up", "up -d --restore backup.swarm")
+    await assert_has_what_was_made_by_hand(world)
+
+
+@simulated
+async def test_another_machine_restores_the_files_services_and_the_rest_once_it_has_the_key(world: World) -> None:
+    await make_by_hand(world)
+    await world.must("raft snapshot save backup.swarm")
+    await world.must("down --volumes")
+    key = user_key(world).read_bytes()
+    shutil.rmtree(world.environment["XDG_STATE_HOME"])
+
+    said = await up(world, "made-up", "up -d --restore backup.swarm")
+
+    assert "service hand starts no task because another user's key has encrypted it" in said
+    assert "config notes has no value" in said
+    assert "service web" not in said
+    await assert_waits_for_key(world)
+    await bring_key_back(world, key)
+    await assert_has_what_was_made_by_hand(world)
+
+
+def user_key(world: World) -> Path:
+    (path,) = Path(world.environment["XDG_STATE_HOME"]).glob("swarmtui/user-*.key")
+    return path
+
+
+async def make_by_hand(world: World) -> None:
     world.write("compose.yaml", FILE)
-    await up(world, "first")
-    await up(world, "second")
+    await up(world, "made-up")
     async with connect_to(world.cluster_directory) as cluster:
-        for config in list(world.store.all(Config)):
-            as_before = attrs.evolve(config, may_hold_variables=False)
-            await cluster.transact(Transaction((Update(as_before, version=config.version),)))
-    version = web(world).spec_version
-    await up(world, "second")
-    assert [config.may_hold_variables for config in world.store.all(Config)] == [True, True]
-    assert web(world).spec_version == version
+        await cluster.configs.create("notes", "made-up-notes")
+        await cluster.secrets.create("token", "made-up-token")
+    await world.must("service create --name hand --env A=made-up-a --config notes --secret token -- sleep infinity")
+
+
+async def assert_waits_for_key(world: World) -> None:
+    advice = f"copy the earlier key to {user_key(world)} and run: swarmtui down && swarmtui up"
+    await world.until(lambda: any(advice in task.status.error for task in world.store.all(Task)), 10, "the advice")
+    assert world.running("web")
+    assert world.running("hand") == []
+    assert advice in (await world.run("config ls")).error
+
+
+async def bring_key_back(world: World, key: bytes) -> None:
+    user_key(world).write_bytes(key)
+    await world.must("down")
+    await up(world, "made-up")
+
+
+async def assert_has_what_was_made_by_hand(world: World, replicas: int = 1) -> None:
+    await world.until(lambda: len(world.running("hand")) == replicas and world.running("web"), 60, "the tasks")
+    assert world.running("hand")[0].environment["A"] == "made-up-a"
+    assert world.store.by_name(Config, "notes").data == b"made-up-notes"
+    assert files_with(world, "made-up") == []

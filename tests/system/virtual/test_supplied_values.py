@@ -36,12 +36,15 @@ async def test_an_update_names_the_source_unless_that_has_the_value_too(world: W
 
 
 @simulated
-async def test_a_backup_fails_only_for_a_handmade_secret_and_until_the_user_chooses(world: World):
+async def test_a_backup_says_what_another_machine_could_not_restore(world: World):
     await start(world)
-    await world.must("raft snapshot save first")
+    said = (await world.run("raft snapshot save first")).error
+    assert "another machine needs the project's files and variables to restore config site, secret key, secret" in said
+    assert "cannot restore" not in said
     await world.must("secret create manual new")
-    refusal = await world.must_fail("raft snapshot save second")
-    assert "cannot restore the value of manual, which" in refusal
-    assert (world.cluster_directory.parent / "second").exists()
-    await world.must(refusal.rpartition("run: swarmtui ")[2].strip())
-    await world.must("raft snapshot save --without-secrets third")
+    await world.must("service create --name hand -- sleep infinity")
+    result = await world.run("raft snapshot save second")
+    assert result.code == 0
+    assert "cannot restore secret manual and service hand, which no file supplies" in result.error
+    for option in ("--with-secrets", "--without-secrets"):
+        assert "another machine" not in (await world.run(f"raft snapshot save --force {option} third")).error

@@ -10,8 +10,6 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import attrs
-
 from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -148,23 +146,7 @@ def plan_value(cluster: Cluster, source: ValueSource, tables: TableSnapshot) -> 
         labels = _labels_to_store(cluster, source, value, tables)
         newest = newest_by_name(tables.values).get((source.kind, source.name.lower()))
         values = value_store(cluster, source.kind)
-        return staging_operation(values, newest, source.name, value, labels, may_hold_variables=not source.file)
-
-
-def plan_older_seals(source: ValueSource, tables: TableSnapshot, planned: Create | Update | None) -> list[Update]:
-    """Return the writes that seal the generations of a file's `content` which an earlier release stored as plain text.
-
-    They stay for a rollback, and may hold today's password. `planned` is the write that `plan_value` has returned.
-    """
-    if source.file:
-        return []
-    generations = (value for value in tables.values if value.name.lower() == source.name.lower())
-    return [
-        Update(attrs.evolve(value, may_hold_variables=True), version=value.version)
-        for value in generations
-        if isinstance(value, Config) and source.kind == value.TABLE and not value.may_hold_variables
-        if planned is None or value.id != planned.record.id
-    ]
+        return staging_operation(values, newest, source.name, value, labels)
 
 
 async def stage_source(context: Context, source: ValueSource) -> Secret | Config | None:

@@ -200,8 +200,6 @@ class _Writer:
 
     async def _store_value(self, value: NewValue) -> None:
         name = f"{value.source.kind} {value.source.name}"
-        if value.is_older:
-            name += f" ({value.operation.record.id})"  # each name is written only once
         if not await self._transact([name], [value.operation]):
             return
         if value.replaces_another:

@@ -11,7 +11,6 @@ from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.cluster.resources.secrets import (
     collect_rejection,
     non_external_sources,
-    plan_older_seals,
     plan_value,
 )
 from swarmtui.commands.cluster.services.port_ranges import plan_ports
@@ -130,8 +129,6 @@ def _with_values(context: Context, file: ClusterFile, facts: ApplyFacts) -> Appl
     for source in sources:
         with collect_rejection(errors):
             operation = plan_value(context.cluster, source, facts.tables)
-            seals = plan_older_seals(source, facts.tables, operation)
-            new_values += [NewValue(source, seal, is_older=True) for seal in seals]
             if operation:
                 new_values.append(NewValue(source, operation))
             unavailable.remove((source.kind, source.name))

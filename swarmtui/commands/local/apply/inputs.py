@@ -46,8 +46,7 @@ class NewValue(Struct, frozen=True):
     """A secret or config whose source differs from the stored value."""
 
     source: ValueSource
-    operation: Create | Update  # an update fills in a value whose key is lost, or seals a config
-    is_older: bool = False  # it seals an earlier generation
+    operation: Create | Update  # an update fills in a value whose key is lost
 
     @property
     def replaces_another(self) -> bool:

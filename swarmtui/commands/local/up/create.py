@@ -25,6 +25,7 @@ from swarmtui.datadir.markers.given.file import change_given, set_failed_build
 from swarmtui.datadir.markers.given.record import Given
 from swarmtui.datadir.markers.kept_containers import keep_containers
 from swarmtui.datadir.markers.left_out import record_left_out, set_holds_pending
+from swarmtui.datadir.user_state import key_advice
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.manifest import Manifest
@@ -170,26 +171,32 @@ def _create_cluster(context: Context, project: LoadedProject) -> None:
     context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"
     if new_manifest is not None:
         context.out.show(Line(f"created cluster {_describe_cluster(new_manifest)}{_describe_source_backup(project)}"))
-        _warn_of_lost_secrets(context.out, project)
+        _warn_of_lost_key(context.out, project)
         prune_records(context.wall())
         return
     manifest = context.machine.manifest(project.directory)
     context.out.show(Line(f"found cluster {_describe_cluster(manifest)}; another swarmtui up has just created it"))
 
 
-def _warn_of_lost_secrets(out: Output, project: LoadedProject) -> None:
-    """Warn about each secret that has no value in the backup, unless the project's file provides it again."""
-    if project.backup is None:
+def _warn_of_lost_key(out: Output, project: LoadedProject) -> None:
+    """Name what this user cannot decrypt in the backup, unless the project's file provides it again."""
+    backup = project.backup
+    if backup is None:
         return
     sources = project.file.sources if project.file is not None else ()
-    provided_names = {source.name for source in sources if not source.external}
-    cause = "the backup was saved without --with-secrets"
-    if project.backup.is_copy:
-        cause = "its key is in the state directory of the original"
-    for name in project.backup.lost_secrets:
-        if name not in provided_names:
-            problem = f"secret {name} has no value because {cause}"
-            out.show(Note(f"{problem}; set it again with: swarmtui secret update {name} FILE"))
+    provided = {(source.kind, source.name) for source in sources if not source.external}
+    can_be_unlocked = bool(backup.head.locked_keys)
+    cause = "another user's key has encrypted it" if can_be_unlocked else "the backup was saved without --with-secrets"
+    other_way = f", or {key_advice()}" if can_be_unlocked else ""
+    for kind, names in (("secret", backup.lost_secrets), ("config", backup.lost_configs)):
+        for name in names:
+            if (kind, name) not in provided:
+                advice = f"set it again with swarmtui {kind} update {name} FILE{other_way}"
+                out.show(Note(f"{kind} {name} has no value because {cause}; {advice}"))
+    declared = {*project.services, *(project.file.inactive_services if project.file is not None else ())}
+    for name in backup.lost_services:
+        if name not in declared:
+            out.show(Note(f"service {name} starts no task because {cause}; {key_advice()}"))
 
 
 def _describe_cluster(manifest: Manifest) -> str:

@@ -31,8 +31,9 @@ def lines(out) -> list[str]:
 
 @pytest.mark.parametrize(("stale", "doubt"), [(False, ""), (True, " (not confirmed by a quorum)")])
 async def test_a_restored_cluster_names_its_backup(run_command, empty, autojump_clock, monkeypatch, stale, doubt):
-    head = SimpleNamespace(manifest=SimpleNamespace(name="old"), index=412, stale=stale)
-    backup = SimpleNamespace(head=head, with_held_services=lambda names: backup, lost_secrets=(), is_copy=False)
+    head = SimpleNamespace(manifest=SimpleNamespace(name="old"), index=412, stale=stale, locked_keys={})
+    nothing_lost = {"lost_secrets": (), "lost_configs": (), "lost_services": ()}
+    backup = SimpleNamespace(head=head, with_held_services=lambda names: backup, is_copy=False, **nothing_lost)
     monkeypatch.setattr(empty, "read_backup", lambda path: backup, raising=False)
     out = await run_command("up -d --restore b.swarm")
     assert lines(out)[0] == f"created cluster dev: 3 managers, 1 worker, from the state of old at index 412{doubt}"

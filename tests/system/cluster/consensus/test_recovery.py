@@ -75,6 +75,7 @@ def test_a_backup_becomes_a_new_cluster(cluster: RealCluster, tmp_path_factory: 
     cluster.run("raft", "snapshot", "save", "my.swarm", "--node", "n2")
     put(cluster, "after the backup")
     other = RealCluster(tmp_path_factory.mktemp("restored"))
+    other.environment["XDG_STATE_HOME"] = cluster.environment["XDG_STATE_HOME"]  # the same user
     backup = str(cluster.directory / "my.swarm")
     try:
         (other.directory / "cut").write_bytes((cluster.directory / "my.swarm").read_bytes()[:-1])

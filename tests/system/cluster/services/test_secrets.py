@@ -184,12 +184,12 @@ def test_secrets_survive_changes_of_role_and_a_lost_majority(cluster: RealCluste
     wait_given(cluster, FIRST, 2)
 
 
-def test_a_copy_keeps_secret_values_and_a_backup_only_with_its_key(cluster: RealCluster, other: RealCluster) -> None:
+def test_a_copy_keeps_secret_values_and_a_backup_only_with_a_key(cluster: RealCluster, other: RealCluster) -> None:
     cluster.up(managers=1)
     create_api(cluster)
     whole, bare = cluster.directory / "whole", cluster.directory / "bare"
     cluster.run("raft", "snapshot", "save", "--with-secrets", str(whole))
-    assert "--with-secrets" in cluster.run("raft", "snapshot", "save", str(bare), expect=1).stderr
+    assert "--with-secrets" in cluster.run("raft", "snapshot", "save", str(bare)).stderr
     assert FIRST.encode() not in whole.read_bytes() + bare.read_bytes()
     assert (cluster.private / "ca" / "secrets.key").read_bytes()[:32] not in bare.read_bytes()
     cluster.run("down")
@@ -197,13 +197,15 @@ def test_a_copy_keeps_secret_values_and_a_backup_only_with_its_key(cluster: Real
 
     shutil.copytree(cluster.data, other.data)
     other.environment["XDG_STATE_HOME"] = cluster.environment["XDG_STATE_HOME"]  # the same user
-    for words in ((), ("--restore", str(whole))):
+    for words in ((), ("--restore", str(bare))):
         other.run("up", "-d", *words)
         wait_given(other, FIRST)
         other.run("down", "--volumes")
+    other.environment["XDG_STATE_HOME"] = str(other.directory / "state")  # another user
     assert "secret password has no value" in other.run("up", "-d", "--restore", str(bare), expect=None).stderr
-    wait_for(lambda: any("secret update password" in task["Error"] for task in other.tasks("api")), "the reason")
-    other.run("secret", "update", "-d", "password", str(cluster.directory / "value"))
+    wait_for(lambda: any("copy the earlier key" in task["Error"] for task in other.tasks("api")), "the reason")
+    other.run("down", "--volumes")
+    other.run("up", "-d", "--restore", str(whole))
     wait_given(other, FIRST)
 
 
