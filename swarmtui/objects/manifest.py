@@ -41,7 +41,7 @@ class NodeEntry:
     role: NodeRole
     address: str  # such as "127.0.0.1:7101"
     availability: Availability = Availability.ACTIVE
-    labels: Mapping[str, str] = frozendict()
+    labels: Mapping[str, str] = attrs.field(factory=dict)
     promotions: int = 0  # a copy of `Node.promotions`
     role_version: int = 0  # version of the Node record that `role` and `promotions` came from; 0 at creation
 

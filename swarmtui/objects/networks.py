@@ -17,7 +17,7 @@ class AddressPool:
     subnet: str = ""
     ip_range: str = ""
     gateway: str = ""
-    aux_addresses: Mapping[str, str] = frozendict()
+    aux_addresses: Mapping[str, str] = attrs.field(factory=dict)
 
 
 @attrs.frozen
@@ -28,14 +28,14 @@ class NetworkSpec:
     name: str = ""
     external: bool = False
     driver: str = "bridge"
-    driver_opts: Mapping[str, str] = frozendict()
+    driver_opts: Mapping[str, str] = attrs.field(factory=dict)
     internal: bool = False
     attachable: bool = False
     enable_ipv4: bool = True
     enable_ipv6: bool = False
-    labels: Mapping[str, str] = frozendict()
+    labels: Mapping[str, str] = attrs.field(factory=dict)
     ipam_driver: str = "default"
-    ipam_options: Mapping[str, str] = frozendict()
+    ipam_options: Mapping[str, str] = attrs.field(factory=dict)
     pools: tuple[AddressPool, ...] = ()
 
 
@@ -49,7 +49,7 @@ class NetworkAttachment:
     ipv6_address: str = ""
     link_local_ips: tuple[str, ...] = ()
     mac_address: str = ""
-    driver_opts: Mapping[str, str] = frozendict()
+    driver_opts: Mapping[str, str] = attrs.field(factory=dict)
     gw_priority: int = 0
 
     @property
