@@ -18,7 +18,12 @@ from swarmtui.datadir.directory_id import DirectoryId, directory_id
 from swarmtui.datadir.files import PRIVATE_DIRECTORY
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.manifest_file import has_manifest
-from swarmtui.datadir.markers.adopted_volumes import adopted_volumes, record_adopted_volume
+from swarmtui.datadir.markers.adopted_volumes import (
+    adopted_volumes,
+    compose_volumes,
+    mark_as_composes,
+    record_adopted_volume,
+)
 from swarmtui.datadir.markers.given.file import read_kept_files
 from swarmtui.datadir.markers.home import exists_elsewhere, forget_home, record_home
 from swarmtui.datadir.markers.image_engines import image_engines, record_image_engine
@@ -37,7 +42,7 @@ RECORDS_MAX = 10_000  # the most records that are read
 
 @attrs.frozen(kw_only=True)
 class ClusterRecord:
-    """What identifies a cluster's volumes. The last four fields are copies of its marker files."""
+    """What identifies a cluster's volumes. The last five fields are copies of its marker files."""
 
     manifest: Manifest
     project: DirectoryId | None  # the ID of the project's directory, which holds `.swarmtui/`
@@ -46,6 +51,7 @@ class ClusterRecord:
     image_engines: tuple[str, ...] = ()  # the addresses of the engines that hold tags for its pinned images
     kept: tuple[str, ...] = ()  # the names of the volumes that `down --volumes` spares
     adopted: Mapping[str, str] = frozendict()  # as `adopted_volumes` returns them
+    from_compose: tuple[str, ...] = ()  # those among them that Compose has created
 
     @property
     def directory(self) -> Path:
@@ -77,6 +83,8 @@ class ClusterRecord:
             record_image_engine(directory, address)
         for name in self.kept:
             keep_volume(directory, name)
+        for name in self.from_compose:
+            mark_as_composes(directory, name)
         for name, key in self.adopted.items():
             record_adopted_volume(directory, key, name)
 
@@ -94,6 +102,7 @@ def describe_cluster(directory: Path, manifest: Manifest, engines: Iterable[str]
         image_engines=tuple(image_engines(directory)),
         kept=tuple(sorted(kept_volumes(directory))),
         adopted=adopted_volumes(directory),
+        from_compose=tuple(sorted(compose_volumes(directory))),
     )
 
 

@@ -12,6 +12,7 @@ networks, named_volumes             finding or creating a project's networks and
 one_writer, database_signs          whether a container may start on data that another one uses
 edit_signs                          whether a mounted file was edited, or written by a program
 anonymous_volumes                   where a container gets one
+compose_mounts                      the data that Compose's containers have there
 adopted_volumes                     keeping the anonymous volumes of 0.5.0
 synced_archive                      the files that `watch` copies into a container
 hosts_file, blocked_peers           the processes that a container can reach, and the peers that it cannot

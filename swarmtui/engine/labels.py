@@ -36,6 +36,7 @@ TEMPORARY = "swarmtui.temporary"
 
 COMPOSE_PROJECT = "com.docker.compose.project"
 COMPOSE_SERVICE = "com.docker.compose.service"
+COMPOSE_NUMBER = "com.docker.compose.container-number"
 COMPOSE_DIRECTORY = "com.docker.compose.project.working_dir"
 COMPOSE_ONE_OFF = "com.docker.compose.oneoff"  # "True" on a container of `docker compose run`
 # These labels hold the volume's or network's key in the Compose file.

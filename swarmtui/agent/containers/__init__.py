@@ -7,6 +7,7 @@ state, streams       read its state, and carry its output and signals
 outages              waits for an unreachable engine
 synced_files         copies the files that `watch` has synced into the container
 networks, volumes    create and attach networks and volumes, serialized by `cluster_lock`
+compose_volumes      takes over the anonymous volumes of Compose's containers
 data_uses            finds other containers that write to the same volumes and directories
 shared_directories   tells which of those directories hold source code or no data
 hidden_state         hides `.swarmtui/` from the container

@@ -11,6 +11,7 @@ from typing import Any
 
 import attrs
 
+from swarmtui.agent.containers.compose_volumes import take_compose_volumes
 from swarmtui.agent.containers.images import ensure_images
 from swarmtui.agent.containers.lifecycle import ContainerWorkload
 from swarmtui.agent.containers.outages import retry_while_engine_down
@@ -68,6 +69,9 @@ class ContainerExecutor:
             engine, on_progress, functools.partial(self._make_mountable_directory, engine, directory, reference)
         )
         await retry_while_engine_down(engine, on_progress, functools.partial(self._avoid_kept_ports, engine))
+        await retry_while_engine_down(
+            engine, on_progress, functools.partial(take_compose_volumes, engine, task, self._env)
+        )
         ports = self._choose_ports(task)
         release = functools.partial(self._release_ports, ports)
         try:

@@ -30,5 +30,6 @@ shared_volumes   shared-volumes/STACK  up, run, stack deploy  agents, run       
 home             home.json             the host, up, down     every command           at a start elsewhere
 volume_engines   volume-engines        agents                 down --volumes          never
 image_engines    image-engines         the host, up           down -v and --rmi       never
-adopted_volumes  adopted-volumes/KEY   up, the stopping host  agents, down --volumes  never
+adopted_volumes  adopted-volumes/KEY   up, agents, the host   agents, down --volumes  never
+                 compose-volumes/NAME  agents                 down --volumes          never
 """

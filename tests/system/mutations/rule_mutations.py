@@ -52,8 +52,8 @@ MUTATIONS = (
         name="run-keeps-a-dropped-mount",
         rule="run does not work on the data of a dropped mount",
         file="swarmtui/commands/local/apply/dropped_mounts.py",
-        old="request.was_running and request.verb is Verb.UP",
-        new="request.was_running",
+        old="may_keep = request.verb is Verb.UP",
+        new="may_keep = True",
         tests=("tests/commands/local/apply/test_dropped_mounts.py",),
     ),
     Mutation(

@@ -4,7 +4,8 @@ Compose hands such a mount from the old container to the new one. Without that, 
 after an `up` that leaves out the override file with its volume.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
 from operator import methodcaller
 from typing import Any
 
@@ -12,19 +13,20 @@ import attrs
 from msgspec import Struct
 
 from swarmtui.commands.framework.context import Context
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.local.apply.inputs import ApplyRequest, Verb
 from swarmtui.engine.anonymous_volumes import has_anonymous_volume
-from swarmtui.engine.labels import normalize_target
+from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, normalize_target
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 lazy from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
+lazy from swarmtui.commands.local.images.pull_policy import never_pulled_images
+lazy from swarmtui.commands.local.images.transfer import built_images, pull_images
 
 type Images = Mapping[str, Mapping[str, Any] | None]  # as inspected, by name; None if the engine does not show one
-
-_WITHOUT_VOLUMES: Mapping[str, Any] = {}  # nothing is kept without evidence of an anonymous volume
 
 
 class DroppedMount(Struct, frozen=True):
@@ -40,8 +42,8 @@ class DroppedMount(Struct, frozen=True):
         return has_anonymous_volume(self.new_spec, None, self._is_path)
 
     def gets_anonymous_volume(self, images: Images) -> bool:
-        """A new image may be pulled only when its task starts. Until then the old one shows the `VOLUME` paths."""
-        image = images.get(self.new_spec.image) or images.get(self.old_spec.image) or _WITHOUT_VOLUMES
+        """If the new image could not be pulled, the old one shows the `VOLUME` paths. Without both, data is at risk."""
+        image = images.get(self.new_spec.image) or images.get(self.old_spec.image)
         return has_anonymous_volume(self.new_spec, image, self._is_path)
 
     def _is_path(self, path: str) -> bool:
@@ -51,12 +53,25 @@ class DroppedMount(Struct, frozen=True):
 async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: Iterable[Service]) -> ClusterFile:
     """Return the file with the dropped mounts that its services keep, and report them."""
     dropped_mounts = find_dropped_mounts(request, stored)
+    if not dropped_mounts:
+        return request.file
+    await _pull_new_images(context, request.file, dropped_mounts)
     image_names = {spec.image for dropped in dropped_mounts for spec in (dropped.old_spec, dropped.new_spec)}
     images = {name: await ask_engine(context.place, methodcaller("image", name)) for name in image_names}
-    file, notes = keep_dropped_mounts(request, dropped_mounts, images)
+    labels = {CLUSTER: context.cluster.manifest.id}
+    containers = await ask_engine(context.place, methodcaller("list_containers", labels)) or []
+    with_containers = {container["Labels"].get(SERVICE) for container in containers if NODE in container["Labels"]}
+    file, notes = keep_dropped_mounts(request, dropped_mounts, images, with_containers)
     for note in notes:
         context.out.show(Note(note))
     return file
+
+
+async def _pull_new_images(context: Context, file: ClusterFile, dropped_mounts: Iterable[DroppedMount]) -> None:
+    """Pull the missing images now and not when their tasks start, because their `VOLUME` paths decide."""
+    images = {dropped.new_spec.image for dropped in dropped_mounts} - built_images(file) - never_pulled_images(file)
+    with suppress(CommandFailed):  # The node tries too, and reports the failure.
+        await pull_images(context, file, images, "missing", quiet=True, may_fail=True)
 
 
 def find_dropped_mounts(request: ApplyRequest, stored: Iterable[Service]) -> list[DroppedMount]:
@@ -78,14 +93,14 @@ def find_dropped_mounts(request: ApplyRequest, stored: Iterable[Service]) -> lis
 
 
 def keep_dropped_mounts(
-    request: ApplyRequest, dropped_mounts: Iterable[DroppedMount], images: Images
+    request: ApplyRequest, dropped_mounts: Iterable[DroppedMount], images: Images, with_containers: Collection[str]
 ) -> tuple[ClusterFile, list[str]]:
     """Return the file with the mounts that stay, and the notes for the user.
 
-    A service keeps such a mount until `down` or `up -V`. As in Compose, `run` keeps none: tests whose files drop a
-    volume must not work on its data.
+    A service keeps such a mount until `down` or `up -V`. `with_containers` are the services that still have a
+    container, as after Ctrl-C. As in Compose, `run` keeps none: tests whose files drop a volume must not use its data.
     """
-    may_keep = request.was_running and request.verb is Verb.UP
+    may_keep = request.verb is Verb.UP
     services = dict(request.file.services)
     notes = []
     for dropped in dropped_mounts:
@@ -93,7 +108,8 @@ def keep_dropped_mounts(
             continue
         name = dropped.service.name
         mount = dropped.mount
-        if may_keep and not dropped.service.left_out:
+        is_deployed = request.was_running and not dropped.service.left_out
+        if may_keep and (is_deployed or name in with_containers):
             services[name] = _with_mount(services[name], mount)
             place = f"{mount.source} at {mount.target}"
             notes.append(f"{name} keeps {place} until `down`, as in Compose, although these files do not mount it")

@@ -177,7 +177,9 @@ def _decide(
     if reason := facts.lacking_values.get(file.name) or facts.refused_writes.get(file.name):
         return _rejection(file, stored, reason)
     if verdict is None or stored is None:
-        return decision
+        # After -V, even a new service must not get the volumes of Compose's containers.
+        run_again = RunAgain(renewal=request.recreate) if request.recreate.with_volumes else RunAgain()
+        return replace(decision, run_again=run_again)
 
     if reason := _why_incompatible(stored, file):
         return _rejection(file, stored, reason)

@@ -44,7 +44,7 @@ def operation_for(decision: ServiceDecision) -> Create | Update:
         follows_compose=decision.follows_compose,
     )
     if stored is None:
-        return Create(_with_built_image(service, decision))
+        return Create(_with_built_image(decision.run_again.renewal.apply(service), decision))
     if service.run_state is not RunState.STOPPED:
         service = attrs.evolve(service, stopped_by_name=False)
     return Update(_with_built_image(_changed(service, spec, decision.run_again), decision), version=stored.version)

@@ -109,7 +109,9 @@ def why_kept(volume: Volume, rules: Rules) -> KeepReason | None:
 def reused_from_compose(kept_volumes: Mapping[Volume, KeepReason], rules: Rules) -> list[Volume]:
     """Return the volumes of Compose's with which the next `up` would start, so that nothing has started over."""
     of_compose = (volume for volume, reason in kept_volumes.items() if reason is KeepReason.CREATED_BY_COMPOSE)
-    return [volume for volume in of_compose if rules.uses(volume) and not volume.is_elsewhere]
+    # An anonymous volume is found only through Compose's container.
+    findable = (volume for volume in of_compose if volume.outside_container or not volume.slot_key)
+    return [volume for volume in findable if rules.uses(volume) and not volume.is_elsewhere]
 
 
 class DownOptions(Struct, frozen=True, kw_only=True):

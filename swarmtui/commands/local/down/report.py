@@ -19,6 +19,7 @@ from swarmtui.commands.local.down.plan import DownFacts, DownTarget, KeepReason,
 from swarmtui.commands.local.down.unsaved_state import describe_unsaved_data
 from swarmtui.commands.local.down.volumes import engine_of_volumes
 from swarmtui.engine.address import docker_host
+from swarmtui.engine.labels import Owner
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
 SIZES_TIMEOUT_S = 10.0  # the engine measures all its volumes, not only ours
@@ -153,6 +154,10 @@ def _deletion_command(volumes: Sequence[Volume], directory: Path) -> str:
         else:
             paths.append(str(directory / VOLUMES_DIRECTORY / volume.name))
     commands = [(*command, *names) for command, names in names_by_command.items()]
+    # The engine deletes no volume that a container has, and Compose's anonymous ones always have one.
+    containers = {volume.outside_container for volume in volumes if volume.owner is Owner.COMPOSE and volume.slot_key}
+    if holders := sorted(containers - {""}):
+        commands.insert(0, ("docker", "rm", *holders))
     if paths:
         commands.append(("rm", "-r", *paths))
     return " && ".join(map(shlex.join, commands))

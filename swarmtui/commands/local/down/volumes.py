@@ -109,6 +109,8 @@ async def _engine_volumes(engine: Engine, record: ClusterRecord, mounted_by_name
         name = listed_volume["Name"]
         labels = listed_volume.get("Labels") or {}
         owner = Owner.THIS_CLUSTER if name in record.adopted else owner_from_labels(labels, manifest)
+        if name in record.from_compose:
+            owner = Owner.COMPOSE
         is_mounted = name in mounted_by_name or (owner is Owner.COMPOSE and manifest.uses_compose_volumes)
         if owner is Owner.THIS_CLUSTER or is_mounted:
             slot = parse_slot_volume(record.adopted.get(name, name), manifest)

@@ -1,5 +1,7 @@
 """What `down --rmi` and `down --volumes` do in a project that has no cluster."""
 
+from functools import partial
+
 from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.options.up import UpOptions
@@ -8,6 +10,7 @@ from swarmtui.commands.local.down.plan import DownOptions, Volume
 from swarmtui.commands.local.down.report import kept_data_error
 from swarmtui.commands.local.up.facts import find_compose_volumes
 from swarmtui.commands.workspace.loading.project import load_project, read_project
+from swarmtui.engine.labels import Owner
 
 
 async def remove_project_images(context: Context, options: DownOptions) -> None:
@@ -21,5 +24,9 @@ async def fail_if_compose_has_volumes(context: Context, options: DownOptions) ->
         project = load_project(context.place, context.machine, UpOptions(profile=options.profiles))
     except CommandFailed:  # No `up` can follow with these files.
         return
-    if names := await find_compose_volumes(context, project):
-        raise kept_data_error([Volume(name=name, engine="selected") for name in names], project.directory)
+    names, mounts = await find_compose_volumes(context, project)
+    volume = partial(Volume, engine="selected", owner=Owner.COMPOSE)
+    volumes = [volume(name=name) for name in names]
+    volumes += [volume(name=mount.source, slot_key=mount.key, outside_container=mount.container) for mount in mounts]
+    if volumes:
+        raise kept_data_error(volumes, project.directory)

@@ -35,7 +35,7 @@ async def prepared_for_run(
     service = project.services.get(name) if project.paths else None
     state = await read_state(stderr_context, project)
     survey = await survey_data(
-        stderr_context.place, stderr_context.machine, _narrowed(project, name, no_deps=no_deps), state
+        stderr_context.place, stderr_context.machine, _narrowed(project, name, no_deps=no_deps), state, renewed=(name,)
     )
     facts = RunFacts(
         data=survey.facts,

@@ -3,6 +3,7 @@
 facts, engine_facts    gather what the plan depends on, and change nothing
 file_options           applies --scale and --timing to the file, and checks the services that options name
 checkouts              decides which checkout of a project gets Docker Compose's volumes
+compose_data           checks that the services can get the anonymous volumes of Compose's containers
 bring_up               gathers, decides, and carries the plan out: detached, in the foreground or behind the console
 create, apply          the steps before the host starts, and the call of `local.apply` once there is a leader
 own_ports              tells the host the project's ports, at which other checkouts are to refuse its tasks

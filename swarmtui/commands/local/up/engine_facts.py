@@ -130,8 +130,8 @@ async def _orphan_volume_notes(machine: Machine, engine: Engine, manifest: Manif
 
 
 async def _anonymous_volume_notes(engine: Engine, manifest: Manifest) -> list[str]:
-    """Report the anonymous volumes of the containers that Compose has created for this project."""
-    if not manifest.compose_project:
+    """Report the anonymous volumes of the containers that Compose has created, if they are another checkout's."""
+    if not manifest.compose_project or manifest.uses_compose_volumes:
         return []
     volumes = []
     for container in await engine.list_containers({COMPOSE_PROJECT: manifest.compose_project}):

@@ -1,6 +1,7 @@
 """Gathers the facts that the plans of `up` and `run` depend on. Nothing is changed."""
 
 import os
+from collections.abc import Collection, Sequence
 
 import attrs
 import trio
@@ -36,7 +37,9 @@ from swarmtui.util.git import in_main_worktree
 lazy from swarmtui.commands.framework.machine_api import Machine
 lazy from swarmtui.commands.local.ports import shared_networks
 lazy from swarmtui.commands.local.up import engine_facts
+lazy from swarmtui.commands.local.up.compose_data import read_compose_data
 lazy from swarmtui.commands.local.up.engine_facts import list_compose_volumes, with_compose_history
+lazy from swarmtui.engine.compose_mounts import ComposeMount
 
 HOST_ANSWER_TIMEOUT_S = 5.0
 
@@ -52,7 +55,8 @@ class DataSurvey:
 
 async def read_up_facts(context: Context, options: UpOptions, project: LoadedProject) -> tuple[UpFacts, DataSurvey]:
     state, host_version = await _ask_host(context, project)
-    survey = await survey_data(context.place, context.machine, project, state)
+    renewed = (options.names or project.services) if options.renew_anon_volumes else ()
+    survey = await survey_data(context.place, context.machine, project, state, renewed)
     is_running = state is DirectoryState.RUNNING
     permission_problem = ""
     if state.has_cluster and not os.access(project.directory, os.W_OK):
@@ -123,10 +127,13 @@ async def _ask_host(context: Context, project: LoadedProject) -> tuple[Directory
     return state, None
 
 
-async def survey_data(place: Place, machine: Machine, project: LoadedProject, state: DirectoryState) -> DataSurvey:
+async def survey_data(
+    place: Place, machine: Machine, project: LoadedProject, state: DirectoryState, renewed: Collection[str] = ()
+) -> DataSurvey:
     """Look at the volumes, directories and networks that the project's services would use.
 
-    An engine that does not answer yields no facts. Each task then makes the same checks when it starts.
+    An engine that does not answer yields no facts. Each task then makes the same checks when it starts. `renewed`
+    are the services that get new anonymous volumes.
     """
     if state is DirectoryState.NO_CLUSTER:
         project = await _with_compose_volumes_decided(place, machine, project)
@@ -147,20 +154,25 @@ async def survey_data(place: Place, machine: Machine, project: LoadedProject, st
     existing_data_notes = []
     if not is_running:
         existing_data_notes = await engine_facts.describe_existing_data(place, machine, project, manifest, state)
-    problems = (network_problem, *volume_problems, *rename_problems)
+    compose_data = await read_compose_data(place, project, manifest, renewed)
+    existing_data_notes += compose_data.notes
+    problems = (network_problem, *volume_problems, *rename_problems, *compose_data.problems)
     facts = attrs.evolve(facts, uses=tuple(uses), missing=tuple(filter(None, problems)))
     return DataSurvey(facts, project, (*notes, *warnings, *existing_data_notes, *warning_texts(uses)))
 
 
-async def find_compose_volumes(context: Context, project: LoadedProject) -> list[str]:
-    """Name the volumes of Compose's that the project's next cluster would take over."""
+async def find_compose_volumes(context: Context, project: LoadedProject) -> tuple[list[str], Sequence[ComposeMount]]:
+    """Return the named and the anonymous volumes of Compose's that the project's next cluster would take over."""
     if not project.has_containers:
-        return []
+        return [], ()
     state = await read_state(context, project)
     if state is DirectoryState.NO_CLUSTER:
         project = await _with_compose_volumes_decided(context.place, context.machine, project)
     manifest = _manifest_after_creation(context.machine, project, state)
-    return await list_compose_volumes(context.place, project, manifest) if manifest.uses_compose_volumes else []
+    if not manifest.uses_compose_volumes:
+        return [], ()
+    compose_data = await read_compose_data(context.place, project, manifest)
+    return await list_compose_volumes(context.place, project, manifest), compose_data.taken
 
 
 def _manifest_after_creation(machine: Machine, project: LoadedProject, state: DirectoryState) -> Manifest:

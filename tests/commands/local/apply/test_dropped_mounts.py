@@ -34,18 +34,22 @@ def database(*mounts: Mount) -> ServiceSpec:
         (Mount(MountType.BIND, "./data", "/data/"), RunState.RUNNING, {}, "keeps"),
         (NAMED, RunState.LEFT_OUT, {}, "now has"),
         (NAMED, RunState.RUNNING, {"was_running": False}, "now has"),
-        (NAMED, RunState.RUNNING, {"verb": Verb.RUN}, "now has"),
+        (NAMED, RunState.HELD, {"was_running": False, "has_container": True}, "keeps"),
+        (NAMED, RunState.LEFT_OUT, {"has_container": True}, "keeps"),
+        (NAMED, RunState.RUNNING, {"verb": Verb.RUN, "has_container": True}, "now has"),
         (NAMED, RunState.RUNNING, {"verb": Verb.DEPLOY}, None),
         (NAMED, RunState.RUNNING, {"recreate": Renewal.of(["db"], with_volumes=True)}, None),
         (Mount(MountType.VOLUME, "a", "/cache"), RunState.RUNNING, {}, None),
         (Mount(MountType.VOLUME, "", "/data"), RunState.RUNNING, {}, None),
     ],
 )
-def test_only_up_on_a_running_cluster_keeps_a_dropped_mount(mount, run_state, options, outcome):
+def test_only_up_keeps_a_dropped_mount_and_only_until_down(mount, run_state, options, outcome):
     stored = Service(id="db", spec=database(mount), file_spec=database(mount), run_state=run_state)
     file = attrs.evolve(nodes_only_file("shop", 1, 0), services={"db": database()})
-    request = ApplyRequest(file=file, **{"verb": Verb.UP} | options)
-    file, notes = keep_dropped_mounts(request, find_dropped_mounts(request, [stored]), IMAGES)
+    options = {"verb": Verb.UP} | options
+    with_containers = ["db"] if options.pop("has_container", False) else []
+    request = ApplyRequest(file=file, **options)
+    file, notes = keep_dropped_mounts(request, find_dropped_mounts(request, [stored]), IMAGES, with_containers)
     assert file.services["db"] == (database(mount) if outcome == "keeps" else database())
     assert [note.startswith(f"db {outcome}") for note in notes] == ([True] if outcome else [])
 
@@ -54,11 +58,17 @@ def test_only_up_on_a_running_cluster_keeps_a_dropped_mount(mount, run_state, op
 async def up(empty, run_command, tmp_path, monkeypatch, autojump_clock):
     """Run `up` with these keys in the service, and return its mounts' sources and the notes."""
 
+    images = {"postgres": {"Id": "sha256:1", **IMAGES["postgres"]}, "plain": {"Id": "sha256:2"}}
+
     async def image(self, name, platform=""):
-        return {"postgres": {"Id": "sha256:1", **IMAGES["postgres"]}, "plain": {"Id": "sha256:2"}}.get(name)
+        return images.get(name)
+
+    async def pull(context, file, names, policy, **options):
+        images.update({name: images[name.removeprefix("new-")] for name in names if name.startswith("new-")})
 
     run_command.environment["DOCKER_HOST"] = f"unix://{tmp_path}/no-engine"
     monkeypatch.setattr("swarmtui.engine.api.Engine.image", image)
+    monkeypatch.setattr("swarmtui.commands.local.apply.dropped_mounts.pull_images", pull)
 
     async def run(keys: str, options: str = "", image: str = "postgres") -> tuple[list[str], str]:
         (tmp_path / "compose.yaml").write_text(f"services: {{db: {{image: {image}, {keys}}}}}\nvolumes: {{a: , b: }}")
@@ -86,7 +96,15 @@ async def test_a_dropped_mount_stays_only_in_the_place_of_an_anonymous_volume(up
 
 @pytest.mark.parametrize(
     ("old_image", "new_image", "sources"),
-    [("postgres", "not-pulled", ["a"]), ("plain", "not-pulled", []), ("postgres", "plain", [])],
+    [
+        ("postgres", "not-pulled", ["a"]),
+        ("plain", "not-pulled", []),
+        ("postgres", "plain", []),
+        ("removed", "not-pulled", ["a"]),
+        ("removed", "new-postgres", ["a"]),
+        ("removed", "new-plain", []),
+        ("plain", "new-postgres", ["a"]),
+    ],
 )
 async def test_the_old_image_decides_only_until_the_new_one_is_pulled(up, old_image, new_image, sources):
     await up("volumes: ['a:/data']", image=old_image)

@@ -60,7 +60,8 @@ def test_composes_volume_is_used_once_it_is_free_and_never_deleted(project: Real
 
     project.run("stop", "db")
     docker_compose(project, "start")
-    assert refusal in project.run("start", "db", expect=1).stderr
+    assert "/cache is in use by Compose's container pg" in project.run("start", "db", expect=1).stderr
+    assert refusal in project.run("up", "-d", "-V", expect=1).stderr  # That renews only the anonymous volume.
     docker_compose(project, "down")
     project.run("down")
 
@@ -76,6 +77,34 @@ def test_composes_volume_is_used_once_it_is_free_and_never_deleted(project: Real
     project.directory = original
     assert "docker volume rm myshopv2_data" in project.run("down", "--volumes", expect=1).stderr
     assert "myshopv2_data" in volumes(engine)
+
+
+def test_composes_anonymous_volume_is_used_and_never_deleted(project: RealCluster, engine: OwnEngine) -> None:
+    compose(project, {"db": box(volumes=["/data"])}, name="unnamed")
+    docker_compose(project, "up -d")
+    engine.docker("exec", "unnamed-db-1", "touch", "/data/row")
+    refusal = "the volume at /data is in use by Compose's container unnamed-db-1"
+    assert refusal in project.run("up", "-d", expect=1).stderr
+    assert not project.data.exists()
+    project.run("up", "-d", "-V")
+    assert rows(project) == []
+    project.run("down", "--volumes")
+
+    docker_compose(project, "stop")
+    assert "using Docker Compose's anonymous volumes" in project.run("up", "-d").stderr
+    assert rows(project) == ["row"]
+    project.run("stop", "db")
+    docker_compose(project, "start")
+    assert refusal in project.run("start", "db", expect=1).stderr
+    project.run("stop", "db")
+    docker_compose(project, "stop")
+
+    advice = project.run("down", "--volumes", expect=1).stderr
+    assert advice.endswith(project.run("down", "--volumes", expect=1).stderr.splitlines(keepends=True)[-1])
+    volume = advice.split()[-1]
+    assert volume in volumes(engine)
+    subprocess.run(advice.rpartition("delete them with: ")[2], shell=True, env=project.environment, check=True)
+    assert volume not in volumes(engine)
 
 
 def test_scripts_and_compose_find_the_data_under_composes_names(project: RealCluster, engine: OwnEngine) -> None:
