@@ -158,6 +158,19 @@ class Engine:
         response = await self._http.send("PUT", f"/containers/{id}/archive", query, archive)
         await response.aclose()
 
+    async def read_archive(self, id: str, path: str, bytes_max: int) -> bytes:
+        """Return the start of a tar archive of this path in the container."""
+        data = bytearray()
+        async with (
+            self._http.open_response("GET", f"/containers/{id}/archive", {"path": path}) as response,
+            aclosing(read_chunks(response)) as chunks,
+        ):
+            async for chunk in chunks:
+                data += chunk
+                if len(data) >= bytes_max:
+                    break
+        return bytes(data)
+
     async def link_target(self, id: str, path: str) -> str:
         """Return the target of a symbolic link in the container, or "" if the path is not one."""
         async with self._http.open_response("HEAD", f"/containers/{id}/archive", {"path": path}) as response:

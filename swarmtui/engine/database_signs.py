@@ -9,9 +9,11 @@ is ignored, because it proves nothing: a volume called `cache` at `/data` may be
 """
 
 import os
+import re
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
-from fnmatch import fnmatchcase
+from fnmatch import translate
+from functools import cache
 from itertools import islice, repeat
 from pathlib import Path
 
@@ -46,6 +48,7 @@ DATABASE_FILE_PATTERNS = (
     "*.sqlite3",
 )
 SQLITE_SUFFIX = ".db"  # Other files have it too, such as the Thumbs.db of Windows.
+SQLITE_JOURNAL_SUFFIXES = ("-wal", "-shm", "-journal")
 SQLITE_HEADER = b"SQLite format 3\0"
 NAMES_MAX = 10_000  # the most names that are compared in one volume or directory
 
@@ -75,10 +78,13 @@ def find_database_sign(mount_points: Iterable[MountPoint], directory: Path | Non
     return f"it has the file {file_name}" if file_name else ""
 
 
-def is_database_file(directory: Path, name: str) -> bool:
-    if name.endswith(SQLITE_SUFFIX):
-        return _may_be_sqlite(directory / name)
-    return _matches(name, DATABASE_FILE_PATTERNS)
+def is_database_file(path: str) -> bool:
+    """Whether the file is a database, or a journal that SQLite keeps beside one."""
+    if path.endswith(SQLITE_JOURNAL_SUFFIXES):
+        path = path.rpartition("-")[0]
+    if path.endswith(SQLITE_SUFFIX):
+        return _may_be_sqlite(Path(path))
+    return _matches(path, DATABASE_FILE_PATTERNS)
 
 
 def _may_be_sqlite(path: Path) -> bool:
@@ -96,10 +102,16 @@ def marks_database_directory(name: str) -> bool:
     return _matches(name, DIRECTORY_MARKER_PATTERNS)
 
 
+def is_database_directory(directory: str | Path) -> bool:
+    with suppress(OSError):
+        return any(map(marks_database_directory, os.listdir(directory)))
+    return False
+
+
 def _database_files(directory: Path) -> Iterator[str]:
     """Yield the names of the files that suggest a database, in the directory and its immediate subdirectories."""
     for parent, name in islice(_list_names(directory), NAMES_MAX):
-        if is_database_file(parent, name) or marks_database_directory(name):
+        if is_database_file(str(parent / name)) or marks_database_directory(name):
             yield name
 
 
@@ -113,5 +125,11 @@ def _list_names(directory: Path) -> Iterator[tuple[Path, str]]:
                 yield from zip(repeat(directory / name), os.listdir(directory / name), strict=False)
 
 
-def _matches(text: str, patterns: Iterable[str]) -> bool:
-    return any(fnmatchcase(text, pattern) for pattern in patterns)
+def _matches(text: str, patterns: tuple[str, ...]) -> bool:
+    return _compile(patterns).match(text) is not None
+
+
+@cache
+def _compile(patterns: tuple[str, ...]) -> re.Pattern[str]:
+    """Join the patterns, because a scan matches every file of a project."""
+    return re.compile("|".join(map(translate, patterns)))

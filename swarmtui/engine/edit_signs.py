@@ -3,13 +3,13 @@
 A program usually reads its settings once, so it must restart after an edit. But it must not restart for its own data.
 No system records who has written to a file, so `judge_change` takes the first of these rules that applies:
 
-    the file is not the project's, or is a database or a log         DATA
-    it is a script that runs only on an empty database               DATA
-    no service can write to it                                       EDIT
-    it is writable, and has changed only while the task started      DATA, since an entrypoint may generate it
-    its name is not that of settings or code                         UNKNOWN
-    this mount of it is read-only                                    EDIT
-    otherwise                                                        LIKELY_EDIT
+    it is a database, or a script that runs only on an empty one           DATA
+    it is writable, and is a log or has changed only during the start      DATA, since an entrypoint may generate it
+    it is the project's, is no log, and no service can write to it         EDIT
+    otherwise                                                              LIKELY_EDIT
+
+Every `up` restarts the container for an EDIT. Only `up --wait` does for a LIKELY_EDIT, because it must not pass old
+settings, and accepts a needless restart of a program that has written the file itself.
 """
 
 import enum
@@ -19,20 +19,13 @@ from pathlib import PurePath
 
 from msgspec import Struct
 
-_SETTINGS_SUFFIXES = (".conf", ".cnf", ".cfg", ".config", ".ini", ".env", ".properties", ".toml", ".hcl", ".vcl")
-_CODE_SUFFIXES = (".py", ".js", ".mjs", ".cjs", ".ts", ".rb", ".php", ".lua", ".sh", ".jar", ".template", ".tmpl")
-_MOSTLY_SETTINGS_SUFFIXES = (".yaml", ".yml", ".xml")  # settings, unless the name has one of `_DATA_WORDS`
-_NEUTRAL_SUFFIXES = ("", ".json")  # settings only if the name has one of `_SETTINGS_WORDS`
-_SETTINGS_WORDS = frozenset({"conf", "config", "configuration", "settings", "appsettings", "env", "caddyfile"})
-_DATA_WORDS = frozenset({"data", "state", "cache", "history"})
 _FIRST_RUN_SCRIPTS = "/docker-entrypoint-initdb.d/"  # of the official images of PostgreSQL, MySQL and MongoDB
 _LOG_NAME = re.compile(r"(.*[._-])?(log|out)(\.\d+|\.txt|\.jsonl?)?|syslog")
 
 
 class Change(enum.Enum):
     EDIT = enum.auto()
-    LIKELY_EDIT = enum.auto()  # some programs rewrite their own settings
-    UNKNOWN = enum.auto()
+    LIKELY_EDIT = enum.auto()
     DATA = enum.auto()
 
 
@@ -48,25 +41,14 @@ class ChangedFile(Struct, frozen=True, kw_only=True):
 
 
 def judge_change(file: ChangedFile) -> Change:
-    names = [PurePath(path).name.lower() for path in file.paths]
-    if not file.is_of_project or file.is_database or any(map(_LOG_NAME.fullmatch, names)):
+    if file.is_database or any(map(is_first_run_script, file.paths)):
         return Change.DATA
-    if any(path.startswith(_FIRST_RUN_SCRIPTS) for path in file.paths):
-        return Change.DATA
-    if not file.is_writable and not file.has_writer:
-        return Change.EDIT
-    if file.is_writable and not file.has_changed_since_ready:
-        return Change.DATA
-    if not any(map(_names_settings_or_code, names)):
-        return Change.UNKNOWN
-    return Change.LIKELY_EDIT if file.is_writable else Change.EDIT
+    is_log = any(_LOG_NAME.fullmatch(PurePath(path).name.lower()) for path in file.paths)
+    if file.is_writable:
+        return Change.DATA if is_log or not file.has_changed_since_ready else Change.LIKELY_EDIT
+    return Change.EDIT if file.is_of_project and not file.has_writer and not is_log else Change.LIKELY_EDIT
 
 
-def _names_settings_or_code(name: str) -> bool:
-    suffix = PurePath(name).suffix
-    words = set(re.findall(r"[a-z]+", name))
-    if suffix in _MOSTLY_SETTINGS_SUFFIXES:
-        return words.isdisjoint(_DATA_WORDS)
-    if suffix in _NEUTRAL_SUFFIXES:
-        return not words.isdisjoint(_SETTINGS_WORDS)
-    return suffix in _SETTINGS_SUFFIXES or suffix in _CODE_SUFFIXES
+def is_first_run_script(target: str) -> bool:
+    """Whether this path of a container is read only for an empty database. A restart would not apply an edit there."""
+    return PurePath(target).is_relative_to(_FIRST_RUN_SCRIPTS)

@@ -75,7 +75,7 @@ def read_link_target(response: httpcore.Response) -> str:
     return str(path_stat.get("linkTarget") or "")
 
 
-async def read_chunks(response: httpcore.Response) -> AsyncIterator[bytes]:
+async def read_chunks(response: httpcore.Response) -> AsyncGenerator[bytes]:
     with _convert_errors():
         async for chunk in response.aiter_stream():
             yield chunk

@@ -1,6 +1,6 @@
 """Names the stopped containers that a cluster keeps.
 
-When its node ends, a container gives up its Compose-style name, so that Docker Compose can start the same project.
+When it is stopped or its node ends, a container gives up its name, so that Docker Compose can start the same project.
 One that no task can reuse is *set aside*: it keeps its files until `down`. Labels cannot be changed, so its name
 records that.
 """

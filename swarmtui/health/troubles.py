@@ -7,12 +7,14 @@ A service that is still starting, or is stopped, has no trouble.
 import enum
 from collections.abc import Iterable, Sequence
 
+import attrs
 from msgspec import Struct
 
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.port_advice import find_waiting_task, waiting_advice
 from swarmtui.objects import older_wording
 from swarmtui.objects.causes import why_unhealthy
+from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.servers import why_server
@@ -157,11 +159,21 @@ def paused_update_advice(service: Service, convergence: Convergence) -> str:
     name = service.name
     has_new_version = service.previous_spec is not None and not service.restarted
     rollback_advice = f"roll back with: swarmtui service rollback {name}, or " if has_new_version else ""
+    hint = failure_hint(service, convergence.accounts)
+    if _has_version_of_file(service):  # neither a rollback nor a retry would repair the file or the code
+        return f"{hint}; once it is repaired, run: swarmtui up --wait"
     if needs_forced_retry(service, convergence):
-        hint = failure_hint(service, convergence.accounts)
         return f"{hint}; {rollback_advice}try again with: swarmtui service update --force {name}"
     steps = (end_advice(convergence.accounts), f"{rollback_advice}resume with: swarmtui service update {name}")
     return "; ".join(filter(None, steps))
+
+
+def _has_version_of_file(service: Service) -> bool:
+    """Whether its tasks are to run what the project's file says, and no change that was made by hand."""
+    if service.file_spec is None or not is_from_project(service):
+        return False
+    in_file = service.file_spec.task_template
+    return attrs.evolve(service.spec.task_template, force_update=in_file.force_update) == in_file
 
 
 def needs_forced_retry(service: Service, convergence: Convergence) -> bool:

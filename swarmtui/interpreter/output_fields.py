@@ -17,7 +17,7 @@ FAILURES_FIELD = "Failures"  # the terminal fills it with the errors that it has
 _NAME = ("Name",)
 _CLUSTER = (*_NAME, "Cluster", "State")
 _HEALTH = ("Healthy", "Headline", "Problems", "Notes")
-_UP = (*_CLUSTER, *_HEALTH, "RejectedChanges", "Nodes", "ReadyNodes", "RunningTasks", FAILURES_FIELD)
+_UP = (*_CLUSTER, *_HEALTH, "RejectedChanges", "Nodes", "ReadyNodes", "RunningTasks", "NotRestarted", FAILURES_FIELD)
 _TASK_OUTPUT = ("time", "task", "task_id", "node", "stream", "text", "partial")
 
 _COMMANDS_WITH_NAMES_ONLY = frozenset(

@@ -39,5 +39,10 @@ def is_procfile_server(name: str, spec: TaskSpec) -> bool:
     return bool(slot_port(spec, 1) and why_server(name, spec, ports=()))
 
 
+def may_ignore_port(spec: TaskSpec) -> bool:
+    """Whether it is a Procfile's line whose command lacks `$PORT`, so that it may listen on any other."""
+    return bool(slot_port(spec, 1)) and not has_port_in_command(spec)
+
+
 def has_port_in_command(spec: TaskSpec) -> bool:
     return any(map(_PORT_VARIABLE.search, spec.container_spec.args))

@@ -47,7 +47,12 @@ from swarmtui.project.jobs import (
 )
 from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.default_platform import default_platform
-from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_relative_source_paths
+from swarmtui.project.normalize.services import (
+    MovedServices,
+    ProjectServices,
+    normalize_services,
+    with_relative_source_paths,
+)
 from swarmtui.project.timing_profiles import PROFILES, Profile
 from swarmtui.util.prose import join_names
 
@@ -101,6 +106,7 @@ class ClusterFile:
     # The missing `env_file` of each service whose spec lacks its variables.
     env_file_errors: Mapping[str, str] = frozendict()
     builds: Mapping[str, Build] = frozendict()  # images to build, by service
+    moved: MovedServices = attrs.field(default=MovedServices(), eq=False)
     default_platform: str = ""  # DOCKER_DEFAULT_PLATFORM, which the services' specs already include
     ignores_orphans: bool = False  # whether COMPOSE_IGNORE_ORPHANS turns off the warning about them
     follows_compose: bool = attrs.field(default=False, eq=False)  # it is a Compose file or Procfile, and no stack
@@ -221,6 +227,7 @@ def parse_project(
         protected_volumes=protected,
         volume_names=names_by_key,
         builds=services.builds,
+        moved=services.moved,
         default_platform=default_platform(environment, is_stack=is_stack),
         follows_compose=not is_cluster_file(root.source) and not is_stack,
         ignores_orphans=is_yaml(files[0].name) and not is_stack and _ignores_orphans(environment),

@@ -432,7 +432,9 @@ class ContainerWorkload:
         with trio.move_on_after(REMOVE_LIMIT_S), contextlib.suppress(EngineAway, EngineRefused):
             container = self._reused.id if self._reused else self._id
             if container:
-                await self._stopped_containers.keep_or_remove(self._engine, self._plan, container, may_keep=may_keep)
+                await self._stopped_containers.keep_or_remove(
+                    self._engine, self._plan, container, may_keep=may_keep, gives_up_name=self._is_stop_requested
+                )
 
     # ---- stopping and signals ----
 

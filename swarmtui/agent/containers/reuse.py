@@ -36,7 +36,7 @@ from swarmtui.datadir.layout import NodeLayout
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, LINK, NODE, RUN, SETTINGS, SLOT, slot_key
 from swarmtui.engine.responses import Json
-from swarmtui.engine.stopped_names import is_set_aside, set_aside
+from swarmtui.engine.stopped_names import give_up_name, is_set_aside, set_aside
 from swarmtui.engine.virtual_machine import wait_for_release
 from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.records import Task
@@ -136,10 +136,13 @@ class StoppedContainers:
         """Whether no other task has taken or discarded the container while the engine was being asked about it."""
         return bool(container.stopped_id) and container in self._containers_by_task.values()
 
-    async def keep_or_remove(self, engine: Engine, plan: ContainerPlan, container: str, *, may_keep: bool) -> None:
+    async def keep_or_remove(
+        self, engine: Engine, plan: ContainerPlan, container: str, *, may_keep: bool, gives_up_name: bool
+    ) -> None:
         """Keep the container of a finished task for reuse, or remove it. Raises EngineAway and EngineRefused.
 
         It is kept only with `may_keep`, and not while another container runs in its slot, as in a start-first update.
+        With `gives_up_name`, it leaves its name to Docker Compose until its next start.
         """
         started = self._containers_by_task.get(plan.task.id)
         in_slot = []
@@ -149,6 +152,9 @@ class StoppedContainers:
         if started and may_keep and not running:
             set_aside_emptied(plan.directory / SECRETS_NAME, started.emptied_secrets)
             started.stopped_id = container
+            for listed in in_slot:
+                if gives_up_name and listed["Id"] == container:
+                    await give_up_name(engine, listed)
             return
         await engine.remove(container)
         if running:  # After a failed update, the old container gets its name back.

@@ -2,6 +2,9 @@
 
 The process gets the tasks' variables and working directory, a temporary private directory, and a port (the published
 one, if free). If a cluster exists, it can use `kv` as tasks do. It is not marked as a task, so no node kills it.
+
+A command beside a running task of the service gets a free port. A test that starts a server on `$PORT` would otherwise
+ask the running one, and pass.
 """
 
 import shutil
@@ -54,6 +57,7 @@ class Project:
     addresses: Mapping[str, str]
     files: Sequence[tuple[TaskFile, bytes]] = attrs.field(default=(), repr=False)  # the service's secrets and configs
     secret_variables: frozenset[str] = frozenset()  # the variables that hold the project's secrets
+    running_services: frozenset[str] = frozenset()  # the names of those that have a running task
 
     def task_environment(self, shell: Mapping[str, str]) -> TaskEnvironment:
         """Return the environment that a task would have on the first node. `shell` holds the user's variables."""
@@ -99,6 +103,8 @@ def prepare_one_off(
         if project.manifest is None:
             removed_names.update(CLUSTER_VARIABLES)
         variables = {key: value for key, value in program.env.items() if key not in removed_names}
+        if command and service.name in project.running_services and "PORT" in variables:
+            variables["PORT"] = str(_free_port(service, env.manifest))
         yield attrs.evolve(program, argv=(*program.argv, *command), env=variables)
     except TaskRejected as error:
         raise CannotRun(str(error)) from None
@@ -141,4 +147,8 @@ def _choose_port(service: ServiceSpec, manifest: Manifest) -> int:
     if fixed or not needs_task_port(ports, container):
         return fixed
     published = (port.published_port for port in ports if not port.target_port)
-    return next(filter(is_free, published), 0) or Ports(*manifest.task_ports).allocate(service.name, 0)
+    return next(filter(is_free, published), 0) or _free_port(service, manifest)
+
+
+def _free_port(service: ServiceSpec, manifest: Manifest) -> int:
+    return Ports(*manifest.task_ports).allocate(service.name, 0)

@@ -7,6 +7,7 @@ restart           replaces a service's tasks, once its ports are free
 project_config    `config`, which prints the project as `up` would read it
 ports/            chooses the numbers of ports, and reports those that are taken
 images/           builds container images
+edits/            finds the tasks that are older than an edit; `source_files` walks the files, also for builds
 watch/            reacts to changes in source files
 recovery/         recovers an only manager whose log is damaged
 temporary/        runs throwaway clusters for tests

@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.commands.cluster.query.views import fetch
+from swarmtui.commands.cluster.query.targets import has_process
+from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.cluster.resources.piped_env import refresh_piped_env
 from swarmtui.commands.cluster.resources.secrets import read_task_files
 from swarmtui.commands.framework.command import (
@@ -79,6 +80,8 @@ VARIABLES = option(
     "-e --env", "Set an environment variable; KEY alone copies it from your shell", metavar="KEY=VALUE", repeated=True
 )
 
+_NO_TABLES = TableSnapshot(index=0, stale=False)
+
 
 async def run_run(context: Context, arguments: Arguments) -> None:
     name = arguments.get_text("service")
@@ -110,9 +113,8 @@ async def run_run(context: Context, arguments: Arguments) -> None:
 
     async with AsyncExitStack() as dependencies:  # they keep running until the last job has ended
         if await run_earlier_jobs(project.file, name, run_earlier_job, context.out, no_deps=options.no_deps):
-            project = _load_with_service(
-                context.place, context.machine, options, name
-            )  # the jobs may have created the cluster
+            # The jobs may have created the cluster.
+            project = _load_with_service(context.place, context.machine, options, name)
         prepared = await _prepare(context, options, name, project, dependencies)
         if code := await _run_one_off(context, arguments, options, prepared):
             raise FailedWith("", code)
@@ -152,7 +154,8 @@ async def _without_file_services(context: Context, project: LoadedProject, name:
     The file's specs have the ports, volumes and networks of the development cluster, and a temporary cluster has its
     own. Raises CommandFailed if it has no service called `name`.
     """
-    if name not in await _running_services(context, project.directory):
+    tables = await _read_running_cluster(context, project.directory)
+    if name not in {service.name for service in tables.services}:
         refuse_project_files(project.existing_cluster)
     if project.file is None:
         return project
@@ -172,9 +175,8 @@ async def _run_one_off(
         single_service_file = attrs.evolve(project.file, services={name: with_container(file_specs[name], container)})
         file_with_images = await provide_images(context, single_service_file, project.env_file.parent, options, Note)
         file_specs |= file_with_images.services
-    deployed: dict[str, Service] = {}
-    if not project.is_copy:
-        deployed = await _running_services(context, project.directory)
+    tables = _NO_TABLES if project.is_copy else await _read_running_cluster(context, project.directory)
+    deployed = {service.name: service for service in tables.services}
     if name not in file_specs and name not in deployed:
         inactive = project.file.inactive_services if project.file is not None else ()
         raise CommandFailed(f"no such service: {name}; {typo_hint(name, sorted({*file_specs, *deployed, *inactive}))}")
@@ -187,7 +189,9 @@ async def _run_one_off(
     files = read_task_files(context.out, service, sources)
     withheld = frozenset(secret_variables(sources))
     specs = file_specs | {stored.name: stored.spec for stored in deployed.values()}
-    one_off_project = Project(project.base, file, manifest, published_addresses(specs.values()), files, withheld)
+    running = frozenset(task.service_name for task in tables.tasks if has_process(task))
+    addresses = published_addresses(specs.values())
+    one_off_project = Project(project.base, file, manifest, addresses, files, withheld, running)
     overrides = env_overrides(arguments, context.place)
     if project.ports is not None:
         overrides = project.ports.table.with_new_variables(service.task_template, overrides)
@@ -259,17 +263,16 @@ def _load_with_service(place: Place, machine: Machine, options: UpOptions, name:
     return project
 
 
-async def _running_services(context: Context, directory: Path) -> dict[str, Service]:
-    """Return the cluster's services by name, or {} if the cluster is not running or does not respond."""
+async def _read_running_cluster(context: Context, directory: Path) -> TableSnapshot:
+    """Return the cluster's services and tasks, or none if it is not running or does not respond."""
     if not context.machine.is_running(directory):
-        return {}
+        return _NO_TABLES
     try:
         async with context.machine.connect(directory) as cluster:
             context.connected_cluster = cluster
-            tables = await fetch(context, "service")
-            return {service.name: service for service in tables.services}
+            return await fetch(context, "service", "task")
     except ExpectedError:
-        return {}
+        return _NO_TABLES
 
 
 def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dict[str, Service]) -> ServiceSpec:
@@ -306,7 +309,8 @@ COMMANDS: tuple[Command, ...] = (
             "The command runs in this terminal with the service's variables and working directory, and gets the "
             "signals that swarmtui gets. Its exit code is passed on. PORT is the service's published port if that is "
             "free (for example after `stop`), otherwise another free port. A service of a Procfile, or one with a "
-            "fixed port, gets its usual PORT even if that is taken; set another with -e PORT=8001. Everything is "
+            "fixed port, gets its usual PORT, unless you give a COMMAND while the service runs; set another with "
+            "-e PORT=8001. Everything is "
             "cleaned up afterwards. No cluster is needed; if one is running, the command can use its keys and locks, "
             "as tasks do. Dependencies are started first, and a cluster started for them stops when the command "
             "exits. SERVICE may also be one of the file's `jobs`; the jobs that it depends on then run first. "

@@ -83,7 +83,7 @@ COMMANDS: tuple[Command, ...] = (
             flag("-d --detach", "Return once the tasks are ready instead of opening the console"),
             flag(
                 "--wait",
-                "Like --detach, but build what an edit needs, and exit with 0 only if the services work",
+                "Like --detach, but build and restart what an edit needs, and exit with 0 only if the services work",
             ),
             flag("-w --watch", "Restart services when their files change, until the console closes; see watch"),
             flag(

@@ -9,13 +9,14 @@ module           file                  written by             read by           
 ---------------  --------------------  ---------------------  ----------------------  -----------------------------
 given            given.json            up, run, stack deploy  commands, host, agents  at each of these
 failed_tasks     failed-tasks.json     up and status --wait   up                      at the next verdict
+seen_files       seen-files.json       up                     up                      at the next up
 watch_states     watching/PID.json     watch                  the verdict             when that watch ends
 left_out         left-out, in-project  up                     the starting host, up   at the next up
                  hold-services         up                     the host, agents        once services are held
 for_run          for-run               run                    run                     at the next up
 exited           exited                a foreground up        host, agents, ps, logs  at down, or the next start
 kept_containers  keep-containers       up, run                host, agents            at down
-filled_volumes   filled-volumes/KEY    agents                 agents, up              at its next container
+filled_volumes   filled-volumes/KEY    agents                 agents                  at its next container
 moved_ports      moved-ports.json      up, run                host, agents, commands  never
 own_ports        own-ports.json        the host               all hosts, up, run      at each change
 manual_counts    manual-counts.json    the host               up, run                 at each change

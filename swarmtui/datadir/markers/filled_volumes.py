@@ -8,7 +8,6 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.datadir.markers.kept_containers import current_period
 from swarmtui.datadir.markers.marker import Marker, record_marker
 
 DIRECTORY_NAME = "filled-volumes"
@@ -33,10 +32,3 @@ def next_volume(last: FilledVolume | None, wanted: FilledVolume, new_token: str)
 
 def filled_volume(directory: Path, service: str, key: str) -> Marker[FilledVolume]:
     return record_marker(directory / DIRECTORY_NAME / f"{service}@{key}", FilledVolume)
-
-
-def is_unused_since_down(directory: Path, service: str) -> bool:
-    """Whether the service has such volumes, and a new image would renew them."""
-    paths = (directory / DIRECTORY_NAME).glob(f"{service}@*")
-    periods = {volume.period for path in paths if (volume := record_marker(path, FilledVolume).read())}
-    return bool(periods) and current_period(directory) not in periods

@@ -6,10 +6,11 @@ programs out of the first one's database (`host.network.guard`), unless the user
 
 from collections.abc import Collection
 
-from swarmtui.health.ports.watched import WatchedPort, is_given_up
+from swarmtui.health.ports.watched import WatchedPort
 from swarmtui.objects.moved_ports.table import PortTable
 from swarmtui.objects.own_ports import DeclaredPort
 from swarmtui.objects.records import Service
+from swarmtui.objects.specs import replicas_of
 
 
 def choose_guarded_ports(
@@ -22,19 +23,19 @@ def choose_guarded_ports(
 
     `also_at_zero` names the services that have 0 replicas although `stored` does not show it.
     """
-    given_up = {service.name for service in stored if is_given_up(service)}.union(also_at_zero)
+    at_zero = {service.name for service in stored if replicas_of(service.mode) == 0}.union(also_at_zero)
     deployed = {service.name for service in stored if not service.left_out}  # all but those that `up` keeps stopped
     deployed_numbers = {port.number for port in declared if port.service in deployed}
     new_numbers = {change.old: change.new for change in table.tcp_changes}
     guarded = {}
     for port in declared:
-        if port.service in given_up:
-            continue  # After `stop db`, or with 0 replicas, the user may want another server.
+        if port.service in at_zero:
+            continue  # Unlike a stop, this says that the user wants another server.
         new_number = new_numbers.get(port.number, 0)
         if port.service in deployed:
             guarded[port.number] = WatchedPort(port.service, new_number, is_served=new_number != 0)
         elif port.number in deployed_numbers:
-            continue  # Two services share this port, as in two profiles. The deployed one decides, even if given up.
+            continue  # Two services share this port, as in two profiles. The deployed one decides, even at 0.
         elif not port.is_optional:  # as after `up web`, which has not started db
             guarded[port.number] = WatchedPort(port.service, new_number)
     return guarded

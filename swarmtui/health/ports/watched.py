@@ -46,6 +46,7 @@ def is_given_up(service: Service) -> bool:
     """Whether the user may want another server in the service's place, after `stop db` or with 0 replicas.
 
     A stop of the whole project does not ask for that. A `stop db` ends once db starts, also as a dependency.
+    Another checkout's cluster refuses the tasks even so, unless the service has 0 replicas (`guarded`).
     """
     return (service.stopped and service.stopped_by_name) or replicas_of(service.mode) == 0
 

@@ -42,6 +42,13 @@ _UNSET_IF_EMPTY = ("restart", "stop_signal")
 _OLDER_INITIAL_SYNC = "x-initialsync"  # the loader has made the keys lower case
 
 
+class MovedServices(Struct, frozen=True):
+    """The services whose container `x-swarmtui` has replaced with a process, by what that container came from."""
+
+    from_build: frozenset[str] = frozenset()
+    from_image: frozenset[str] = frozenset()
+
+
 class ProjectServices(Struct, frozen=True):
     """The active services (`table`), the names of the `inactive` ones, and the images to build first."""
 
@@ -50,6 +57,7 @@ class ProjectServices(Struct, frozen=True):
     builds: Mapping[str, Build] = {}
     profiles: frozenset[str] = frozenset()  # every profile that a service names
     provided: tuple[str, ...] = ()  # left out, because only a provider would create them
+    moved: MovedServices = MovedServices()
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -107,7 +115,15 @@ def normalize_services(
         if depends_on := service.get("depends_on"):
             _refuse_inactive_dependencies(depends_on, name, services, inactive, reader)
     all_profiles = frozenset(profile for service in services.table().values() for profile in _service_profiles(service))
-    return ProjectServices(services.with_value(table), tuple(inactive), builds, all_profiles, tuple(provided))
+    moved = _find_moved(services.table(), table)
+    return ProjectServices(services.with_value(table), tuple(inactive), builds, all_profiles, tuple(provided), moved)
+
+
+def _find_moved(written: Mapping[str, Located], normalized: Mapping[str, Located]) -> MovedServices:
+    processes = [name for name, service in normalized.items() if service.get("image") is None]
+    from_build = frozenset(name for name in processes if written[name].get("build") is not None)
+    from_image = frozenset(name for name in processes if written[name].get("image") is not None)
+    return MovedServices(from_build, from_image - from_build)
 
 
 def with_relative_source_paths(root: Located) -> Located:

@@ -29,7 +29,7 @@ SERVED = {5432: WatchedPort("db", 20000, is_served=True)}
         pytest.param([STOPPED], GUARDED, GUARDED, SERVED, id="stopped with the project"),
         pytest.param([], GUARDED, {}, OLD, id="not created"),
         pytest.param([LEFT_OUT], GUARDED, {}, OLD, id="left out"),
-        pytest.param([attrs.evolve(STOPPED, stopped_by_name=True)], {}, {}, {}, id="stopped by name"),
+        pytest.param([attrs.evolve(STOPPED, stopped_by_name=True)], GUARDED, GUARDED, SERVED, id="stopped by name"),
         pytest.param([attrs.evolve(DB, stopped_by_name=True)], GUARDED, GUARDED, SERVED, id="started as a dependency"),
         pytest.param([attrs.evolve(DB, spec=NONE)], {}, {}, {}, id="at 0"),
         pytest.param([attrs.evolve(LEFT_OUT, spec=NONE)], {}, {}, {}, id="at 0 and left out"),

@@ -94,7 +94,7 @@ def test_the_commands_of_the_block_tell_broken_edits_from_working_ones(agents: t
     agent, second = agents
     agent.run(CHECK)
     address = agent.run("port web").stdout.strip()
-    assert "no answer was seen: worker (only an output check)" in agent.run(CHECK).stdout
+    assert "restarted" not in agent.run(CHECK).stdout
 
     agent.edit("app.py", '"ok"', "misspelt")
     agent.edit("api/api.py", "health():", "health(:")
@@ -108,10 +108,8 @@ def test_the_commands_of_the_block_tell_broken_edits_from_working_ones(agents: t
     agent.wait_until_working()
 
     agent.edit("worker.py", "import time", "import tiem")
-    agent.run("restart worker", expect=1)
     assert "  ModuleNotFoundError: No module named 'tiem'" in agent.run(CHECK, expect=1).stderr
     agent.edit("worker.py")
-    agent.run("restart worker")
     agent.run(CHECK)
     assert "1 passed" in agent.run("run web pytest").stdout
 

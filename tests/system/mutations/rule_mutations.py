@@ -108,7 +108,7 @@ MUTATIONS = (
         name="a-database-counts-as-an-edit",
         rule="a mounted database never restarts its container",
         file="swarmtui/engine/edit_signs.py",
-        old=" or file.is_database",
+        old="file.is_database or ",
         new="",
         tests=("tests/engine/test_edit_signs.py",),
     ),

@@ -286,27 +286,7 @@ async def test_a_guard_ends_before_a_task_may_use_another_server(world: World, o
 
 
 @simulated
-async def test_a_stop_of_the_database_lifts_the_guard_until_a_dependent_starts_it(world: World) -> None:
-    compose(world, db={"ports": ["5432:auto"]}, web={"depends_on": ["db"]})
-    await world.must("up -d")
-    await world.must("stop db web")
-    assert await guarded_ports(world) == []
-    await world.must("start web")
-    assert await guarded_ports(world) == [5432]
-
-
-@pytest.mark.parametrize(
-    ("stopped", "line", "is_guarded"),
-    [
-        ("web", "start web db", True),
-        ("web", "restart web db", True),
-        ("web", "start web cache", False),
-        ("", "restart web.1 db", True),
-        ("web", "start", True),
-    ],
-)
-@simulated
-async def test_the_database_is_guarded_before_its_turn_to_start(world: World, stopped, line, is_guarded) -> None:
+async def test_a_stop_of_the_database_does_not_lift_the_guard(world: World) -> None:
     guarded_at_start = []
 
     async def migrate(task) -> int:
@@ -314,13 +294,11 @@ async def test_the_database_is_guarded_before_its_turn_to_start(world: World, st
         await trio.sleep_forever()
 
     world.programs["migrate.sh"] = migrate
-    db = {"ports": ["5432:auto"], "depends_on": ["cache"]}  # so it starts after web, which depends on nothing
-    compose(world, db=db, cache={}, web={"command": "sh migrate.sh"})
-    await world.must("up -d")
-    await world.must(f"stop db cache {stopped}")
-    assert await guarded_ports(world) == []
-    await world.must(line)
-    assert guarded_at_start == [True, is_guarded]
+    compose(world, db={"ports": ["5432:auto"]}, web={"command": "sh migrate.sh"}, api={"depends_on": ["db"]})
+    for line in ("up -d", "stop db web api", "start web api"):
+        await world.must(line)
+        assert await guarded_ports(world) == [5432]
+    assert guarded_at_start == [True, True]
 
 
 @simulated

@@ -45,6 +45,7 @@ from swarmtui.objects.health import fails_health_check, is_stable
 from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.port_waits import PORT_TAKEN_TIMEOUT_S
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.servers import may_ignore_port
 from swarmtui.objects.slots.crash_loops import list_exits, recent_crash_loop
 from swarmtui.objects.slots.exits import TaskExit
 from swarmtui.objects.slots.lifecycle import is_runnable
@@ -414,7 +415,8 @@ class HealthWait:
         quiet = self._options.quiet_pull
         for silent in self._ports.awaited:
             if silent.service == name:
-                return ProgressLine(name, SlotMark.MOVING, "waiting", f"for it to listen on port {silent.port}")
+                where = "" if may_ignore_port(state.service.spec.task_template) else f" on port {silent.port}"
+                return ProgressLine(name, SlotMark.MOVING, "waiting", f"for it to listen{where}")
         return service_line(
             state.service,
             state.tasks,

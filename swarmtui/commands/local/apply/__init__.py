@@ -14,6 +14,6 @@ applied          records what `up` has applied (`readings`: reads its files agai
 unapplied        what has changed since, for `status --wait` (`differences`: the rules and the advice)
 notes            what the user is told afterwards
 
-changed_mounts, changed_values, common_data, database_tasks, dropped_mounts, orphan_writers, outdated_processes,
-reassigned_ports and retries find one kind of fact each.
+changed_mounts, changed_values, common_data, database_tasks, dropped_mounts, edited_programs, orphan_writers,
+outdated_processes, reassigned_ports and retries find one kind of fact each.
 """

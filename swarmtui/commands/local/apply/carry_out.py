@@ -213,7 +213,7 @@ class _Writer:
         if not await self._transact(names, map(operation_for, step.decisions), is_optional=step.is_optional):
             return
         for decision in step.decisions:
-            for item in describe_write(decision, self._context.cluster.directory):
+            for item in describe_write(decision):
                 self._context.out.show(item)
 
     async def _transact(

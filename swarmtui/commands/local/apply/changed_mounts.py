@@ -77,10 +77,10 @@ def _describe_file(cluster: Cluster, task: Task, tables: TableSnapshot, path: Pa
     templates = (service.spec.task_template for service in tables.services)
     return ChangedFile(
         paths=[str(path), *(mount.target for mount in single_mounts)],
+        is_of_project=is_in_project,
+        is_database=is_database_file(str(path)),
         # No mount matches a source with a template, such as the slot's number. That is a task's own file.
-        is_of_project=bool(single_mounts) and is_in_project,
-        is_database=is_database_file(path.parent, path.name),
-        is_writable=any(not mount.read_only for mount in single_mounts),
+        is_writable=not single_mounts or any(not mount.read_only for mount in single_mounts),
         has_writer=any(_can_write(cluster, template, path) for template in templates),
         has_changed_since_ready=_has_changed_since_ready(task, path),
     )

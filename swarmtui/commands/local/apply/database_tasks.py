@@ -1,4 +1,4 @@
-"""Looks for signs that a running task is a database (`engine.database_signs`). If in doubt, it is one."""
+"""Looks for signs that a running task is a database (`engine.database_signs`)."""
 
 import os
 from collections.abc import Iterable
@@ -10,17 +10,30 @@ import psutil
 from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
 from swarmtui.commands.framework.place import Place
 from swarmtui.engine.api import Engine
-from swarmtui.engine.database_signs import MountPoint, find_database_sign, marks_database_directory
+from swarmtui.engine.database_signs import MountPoint, find_database_sign, is_database_directory
 from swarmtui.objects.records import Task
 from swarmtui.util.threads import run_in_thread
 
 
 async def may_be_database(place: Place, task: Task) -> bool:
+    """If in doubt, it is one."""
     if task.spec.is_container:
         return await ask_engine(place, partial(_mounts_database, task.status.container_id)) is not False
     if any(not mount.read_only for mount in task.spec.container_spec.mounts):  # a process has only named volumes
         return True
     return await run_in_thread(_works_in_database, task.status.pid)
+
+
+async def works_in_database(place: Place, task: Task) -> bool:
+    """Only files are a sign here, and not volumes, because an application that keeps uploads must get its edits."""
+    if task.spec.is_container:
+        return bool(await ask_engine(place, partial(_mounts_database_files, task.status.container_id)))
+    return await run_in_thread(_works_in_database, task.status.pid)
+
+
+async def _mounts_database_files(container_id: str, engine: Engine) -> bool:
+    container = await engine.inspect(container_id)
+    return _has_database(mount["Source"] for mount in container["Mounts"] if mount.get("RW"))
 
 
 async def _mounts_database(container_id: str, engine: Engine) -> bool:
@@ -51,8 +64,4 @@ def _works_in_database(pid: int) -> bool:
 
 def _has_database(directories: Iterable[str]) -> bool:
     """A single file, such as SQLite's beside an application's code, does not make that application a database."""
-    for directory in directories:
-        with suppress(OSError):
-            if any(map(marks_database_directory, os.listdir(directory))):
-                return True
-    return False
+    return any(map(is_database_directory, directories))

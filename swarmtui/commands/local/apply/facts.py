@@ -30,13 +30,13 @@ from swarmtui.commands.local.ports.taken.by_cluster import find_taken_by_cluster
 from swarmtui.commands.local.ports.taken.by_program import find_taken_by_programs
 from swarmtui.commands.local.ports.taken.port import dependencies_among
 from swarmtui.datadir.markers.left_out import removed_services
-from swarmtui.engine.edit_signs import Change
 from swarmtui.objects.dependencies import dependency_graph, with_all_dependencies
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import KINDS, service_references
 from swarmtui.project.cluster_file import ClusterFile
 lazy from swarmtui.client.secrets import bind_references
+lazy from swarmtui.commands.local.apply.edited_programs import find_edited_programs
 
 
 async def read_snapshot(context: Context, file: ClusterFile) -> TableSnapshot:
@@ -56,22 +56,16 @@ async def read_facts(context: Context, request: ApplyRequest, tables: TableSnaps
     if request.verb is not Verb.DEPLOY and not request.is_restore:
         facts = replace(facts, newer_images=await _find_newer_images(context, selected))
     if request.verb is Verb.UP and not request.is_restore:
-        facts = _with_changed_mounts(context, request, facts, selected)
+        mounts = find_changed_mounts(context, selected, tables)
+        facts = replace(facts, changed_mounts=mounts_to_apply(mounts, with_likely_edits=request.judges_edits))
         facts = replace(facts, retries=await find_retries(context, file.services, tables))
+    if request.edits:
+        facts = replace(facts, edited_programs=await find_edited_programs(context, request, tables))
     if request.verb is not Verb.DEPLOY:
         facts = await _with_held_ports(context, request, facts)
     if request.was_running:
         return facts
     return replace(facts, orphans_at_start=removed_services(context.cluster.directory, tables.services))
-
-
-def _with_changed_mounts(
-    context: Context, request: ApplyRequest, facts: ApplyFacts, services: Sequence[Service]
-) -> ApplyFacts:
-    mounts = find_changed_mounts(context, services, facts.tables)
-    to_apply = mounts_to_apply(mounts, with_likely_edits=request.judges_edits)
-    unclear = [mount for mount in dict.fromkeys(mounts) if mount.change is Change.UNKNOWN]
-    return replace(facts, changed_mounts=to_apply, unclear_mounts=unclear)
 
 
 async def _with_kept_containers(context: Context, request: ApplyRequest, facts: ApplyFacts) -> ApplyFacts:

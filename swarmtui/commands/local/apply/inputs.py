@@ -8,6 +8,7 @@ from msgspec import Struct
 from swarmtui.commands.cluster.query.views import TableSnapshot
 from swarmtui.commands.local.apply.changed_mounts import ChangedMount
 from swarmtui.commands.local.ports.taken.port import TakenPort
+from swarmtui.datadir.markers.seen_files import Edit
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.records import Config, Secret, Service, Task
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal
@@ -35,6 +36,7 @@ class ApplyRequest(Struct, frozen=True, kw_only=True):
     remove_orphans: bool = False
     no_deps: bool = False
     judges_edits: bool = False  # `up --wait`
+    edits: Mapping[str, Edit] = {}  # the newest one of the files that each service can read
     reset: Collection[str] = ()  # the services of --reset, which lose their manual changes
     scale: Mapping[str, int] = {}  # the number of replicas for each service of --scale
     # What the files say for each service of `--scale SERVICE=0`, which therefore lasts like a manual change.
@@ -105,7 +107,7 @@ class ApplyFacts(Struct, frozen=True, kw_only=True):
     newer_images: Mapping[str, str] = {}  # the ID of the newer image that a service's tag now names
     outdated_processes: Mapping[str, str] = {}  # why a service restarts; known once the shell has been saved
     changed_mounts: Mapping[str, ChangedMount] = frozendict()  # the change for which a service restarts
-    unclear_mounts: Sequence[ChangedMount] = ()  # the user may have edited these, or a program may have written them
+    edited_programs: Mapping[str, str] = {}  # why a service restarts for an edit
     retries: Collection[str] = ()  # the services whose running tasks are tried again
     orphans_at_start: Sequence[Service] = ()  # the orphans of a cluster that this command has started
     orphan_data: Sequence[OrphanData] = ()

@@ -1,23 +1,19 @@
 """What the user is told about a plan that was carried out."""
 
 from collections.abc import Iterator, Sequence
-from pathlib import Path
 
 from swarmtui.commands.cluster.waiting.stop_start import describe_stopped
 from swarmtui.commands.framework.output import Item, Line, Note
-from swarmtui.commands.local.apply.changed_mounts import ChangedMount
 from swarmtui.commands.local.apply.file_specs import find_orphans
 from swarmtui.commands.local.apply.inputs import ApplyFacts, ApplyRequest
 from swarmtui.commands.local.apply.steps import Action, ServiceDecision
-from swarmtui.commands.local.images.kept_volumes import describe_kept_volumes
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.comparing.spec_merging import differing_keys
-from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ReplicatedMode, replicas_of
 
 
-def describe_write(decision: ServiceDecision, directory: Path) -> Iterator[Item]:
+def describe_write(decision: ServiceDecision) -> Iterator[Item]:
     """Yield the lines that report a service that was just written."""
     action = decision.action
     if decision.stored is not None and decision.stored.schedule and action is not Action.UPDATE:
@@ -32,20 +28,6 @@ def describe_write(decision: ServiceDecision, directory: Path) -> Iterator[Item]
         yield Line(f"{action.value} {decision.name}")
     if decision.overridden:
         yield Note(f"{decision.name}: the file overrides manual changes to: {', '.join(decision.overridden)}")
-    if kept_volumes := _describe_volumes_after_build(decision, directory):
-        yield Note(kept_volumes)
-
-
-def _describe_volumes_after_build(decision: ServiceDecision, directory: Path) -> str:
-    """Name the anonymous volumes that a service keeps although it gets a newly built image, or return ""."""
-    stored = decision.stored
-    image = built_image(decision.spec)
-    if stored is None or not image or image == built_image(stored.spec):
-        return ""
-    renewal = decision.run_again.renewal
-    if renewal.with_volumes and decision.name in renewal.names:
-        return ""
-    return describe_kept_volumes(stored.spec, decision.spec, directory)
 
 
 def _describe_idle_service(decision: ServiceDecision) -> str:
@@ -77,8 +59,6 @@ def describe_remaining_differences(
             yield f"{name} has already completed; to run it again: swarmtui start {name}"
         if decision.stored is not None and decision.stored.run_state is RunState.STOPPED:
             yield describe_stopped(name)
-        if request.judges_edits and decision.action is Action.LEAVE:
-            yield from (_describe_unclear_mount(mount) for mount in facts.unclear_mounts if mount.service == name)
     # A seeming orphan may belong to a file that this command has not read.
     if request.reads_all_kept_files and not request.file.ignores_orphans:
         for orphan in find_orphans(facts.tables.services, request.file, request.stack):
@@ -103,8 +83,3 @@ def _describe_state(verdict: ServiceVerdict) -> str:
     if verdict.service.stopped:
         return "is stopped"
     return "has ended" if verdict.has_exited else "keeps running"
-
-
-def _describe_unclear_mount(mount: ChangedMount) -> str:
-    problem = f"{mount.name} has changed, but {mount.service} was not restarted, because a service may have written it"
-    return f"{problem}; if you have edited it, run: swarmtui restart {mount.service}"

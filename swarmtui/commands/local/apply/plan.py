@@ -12,6 +12,7 @@ Each service that the command selects gets the first action that applies:
     RECREATE    its image's tag names a newer image, or --force-recreate was given
     RESTART     its process would get other variables from this shell and `.env`, or PATH leads to another program;
                 or it depends on such a service (`restart_order`); or a file that its container mounts has changed;
+                or it is one of the project's own programs, and older than an edit (`edited_programs`);
                 or it runs, but has failed a verdict and has not come up since (`retries`)
     LEAVE       otherwise
 
@@ -251,6 +252,9 @@ def _action_for_same_spec(
     elif service.name in facts.changed_mounts:
         action = Action.RESTART
         reason = str(facts.changed_mounts[service.name])
+    elif service.name in facts.edited_programs:
+        action = Action.RESTART
+        reason = facts.edited_programs[service.name]
     elif service.name in facts.retries:
         action = Action.RESTART
         reason = "it has not come up since a wait failed on it; if it is only slow, raise --wait-timeout"

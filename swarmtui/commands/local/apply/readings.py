@@ -43,9 +43,8 @@ def current_files(context: Context, reading: Reading) -> tuple[Path, ...]:
     files = absolute_paths(directory.parent, reading.files)
     if not reading.follows_directory:  # the command has named its files
         return files
-    if (
-        files == select_files_of(context.place, context.machine, directory).defaults
-    ):  # a plain command would still read the same ones
+    defaults = select_files_of(context.place, context.machine, directory).defaults
+    if files == defaults:  # a plain command would still read the same ones
         return files
     # Either the directory has changed, or this shell has another COMPOSE_FILE. Looking without the shell tells which.
     found = files_of_directory(reading, directory.parent)

@@ -1,7 +1,21 @@
-"""Finds what has changed since `up`, for `status --wait`. This gathers the facts, and `differences` judges them.
+"""Finds what `up` would change now, so that `status --wait` does not pass a project that runs yesterday's settings.
 
-Each `up` records a reading: its files, its options, and the services that it applied. The files are read again in the
-same way, with the variables of that `up`. The shell of `status` matters only for those that hold secrets or configs.
+The model
+---------
+It would be wrong to read the files as this command sees them, and to compare them with the cluster. `status` may run in
+another shell, without the `-f`, `--profile` or variables of `up`, and the user may have changed a service by hand.
+Neither is an edit.
+
+So each `up` records a *reading*: which files it read, with which options, and a digest of each service that it applied.
+A cluster can have several, as after `up` and `up -f tools.yaml`, and each service belongs to at most one. This module
+repeats each reading, with the variables that `up` has saved, and asks three questions:
+
+    Does the service's entry have another digest now?        `differences`
+    Has the value of one of its secrets or configs changed?  `changed_values`
+    Is its task *outdated*, although its entry is the same?  `outdated_processes` and `changed_mounts`
+
+A task is outdated if it would now get other variables, or another mounted file. Each difference is reported with the
+`up` that repeats its reading, because a plain one might read other files.
 """
 
 from collections.abc import Collection, Mapping
@@ -27,6 +41,7 @@ from swarmtui.commands.workspace.loading.shell import shell_of_cluster
 from swarmtui.commands.workspace.selection.files import with_override
 from swarmtui.commands.workspace.selection.project import select_files_of
 from swarmtui.datadir.markers.given.file import read_readings
+from swarmtui.datadir.markers.given.record import Reading
 from swarmtui.datadir.markers.given.withheld import withheld_names
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Service
@@ -37,33 +52,53 @@ lazy from swarmtui.commands.framework.machine_api import Machine
 async def find_unapplied(context: Context, names: Collection[str]) -> str:
     """Say what `up` would change in these services, or in all that are not stopped. Return "" if nothing."""
     directory = context.cluster.directory
+    readings = read_readings(directory)
+    shell = _variables_of_up(context.place, context.machine, directory)
     tables = await fetch(context, "service", "task")
     judged = {service.name: service for service in tables.services if _is_judged(service, names)}
-    shell = _shell_with_secrets(context.place, context.machine, directory)
-    readings = read_readings(directory)
+    outdated = _outdated_processes(context.cluster, judged, tables, shell)
+    outdated |= _outdated_containers(context, judged, tables)
     comparison = Comparison(
         judged=judged,
-        outdated=_outdated_processes(context.cluster, judged, tables, shell)
-        | _outdated_containers(context, judged, tables),
+        outdated=outdated,
         applied_names={*reading.services for reading in readings},
         counts_new_services=not names,
     )
     found = []
     for reading in readings:
-        judged_names = judged.keys() & reading.services.keys()
-        if not judged_names:
-            continue
         try:
-            files = current_files(context, reading)
-            file = read_again(context.cluster, reading, files, shell)
-        except CommandFailed as error:
+            unapplied = await _repeat_reading(context, reading, comparison, shell)
+        except UnreadableFiles as error:
             return f"the project's files are not applied: {error}"
-        changed_values = await find_changed_values(context, reading, file, judged_names)
-        if differences := find_differences(comparison, reading, file, changed_values):
-            files_to_name = () if _plain_up_reads(context, files) else files
-            command = command_to_repeat(reading, files_to_name, directory.parent, context.place.working_directory)
-            found.append(Unapplied(differences, command))
-    return describe_unapplied([*found, *find_outdated_without_file(comparison)])
+        if unapplied is not None:
+            found.append(unapplied)
+    found += find_outdated_without_file(comparison)
+    return describe_unapplied(found)
+
+
+class UnreadableFiles(Exception):
+    """The files of a reading are gone or invalid now."""
+
+
+async def _repeat_reading(
+    context: Context, reading: Reading, comparison: Comparison, shell: Mapping[str, str]
+) -> Unapplied | None:
+    """Return what the same `up` would change now, or None if nothing. Raises UnreadableFiles."""
+    judged_names = comparison.judged.keys() & reading.services.keys()
+    if not judged_names:
+        return None
+    try:
+        paths = current_files(context, reading)
+        file = read_again(context.cluster, reading, paths, shell)
+    except CommandFailed as error:
+        raise UnreadableFiles(error) from None
+    changed_values = await find_changed_values(context, reading, file, judged_names)
+    differences = find_differences(comparison, reading, file, changed_values)
+    if not differences:
+        return None
+    paths_to_name = () if _plain_up_reads(context, paths) else paths
+    base = context.cluster.directory.parent
+    return Unapplied(differences, command_to_repeat(reading, paths_to_name, base, context.place.working_directory))
 
 
 def _plain_up_reads(context: Context, files: tuple[Path, ...]) -> bool:
@@ -84,8 +119,8 @@ def _is_judged(service: Service, names: Collection[str]) -> bool:
     return not service.stopped
 
 
-def _shell_with_secrets(place: Place, machine: Machine, directory: Path) -> dict[str, str]:
-    """Return the variables that `up` saved. It saves none that holds a secret, so those are added."""
+def _variables_of_up(place: Place, machine: Machine, directory: Path) -> dict[str, str]:
+    """Return the variables that `up` has saved. It saves none that holds a secret, so those come from this shell."""
     saved = shell_of_cluster(machine, directory)
     live = live_variables(place, directory)
     if not saved:  # the state directory and the host are both unreadable, so nothing better is known

@@ -19,7 +19,7 @@ from swarmtui.commands.framework.errors import BuildFailed, CommandFailed
 from swarmtui.commands.framework.output import Line, Note, Output
 from swarmtui.commands.framework.place import Place
 from swarmtui.commands.local.images.build_context import DOCKERFILES, BuildContext, copy_additional_context
-from swarmtui.commands.local.images.build_inputs import UNKNOWN, digest_inputs
+from swarmtui.commands.local.images.build_inputs import UNKNOWN, BuildInputs, find_bases
 from swarmtui.commands.local.images.build_lock import building
 from swarmtui.commands.local.images.variants import lacks_variant
 from swarmtui.commands.machine.docker_command import (
@@ -65,12 +65,13 @@ async def with_built_images(
 
     `rebuild` rebuilds all images, and `always` names services to rebuild in any case. An image that was built by
     another checkout or for another platform counts as missing, except with `no_build` or without a Dockerfile here.
-    With `builds_edits`, so does one whose inputs have changed (`build_inputs`).
+    With `builds_edits`, the builder is asked for all of them if the inputs of any have changed (`build_inputs`).
     `message_type` is the kind of output that announces each build, and `flags` are passed to `docker build`. For
     `kept_locks`, see `building`. Raises CommandFailed.
     """
     services = dict(file.services)
-    builds = _needed_builds(file)
+    bases = {name: find_bases(name, file.builds, directory) for name in file.builds}
+    builds = _needed_builds(file, bases)
     async with building(context.out, (with_default_tag(build.image) for build in builds.values()), kept_locks):
         images = {}  # by service name, the ID of its image, or "" if that must be built
         for name, build in builds.items():
@@ -85,18 +86,26 @@ async def with_built_images(
                 context.out.show(Note(f"{problem}, so {name} is built again"))
                 images[name] = ""
         _require_dockerfiles({name: build for name, build in builds.items() if not images[name]}, directory)
-        base_ids: dict[str, str] = {}  # the images so far, by their names and those of their services
+        inputs = BuildInputs(directory)
+
+        async def digest_inputs(name: str) -> str:
+            return await run_in_thread(inputs.digest, builds[name], [images.get(base, "") for base in bases[name]])
+
+        async def has_changed(name: str) -> bool:
+            recorded = recorded_inputs(with_default_tag(builds[name].image), images[name], directory)
+            return recorded == UNKNOWN or recorded != await digest_inputs(name)
+
+        to_ask = [name for name, build in builds.items() if builds_edits and _has_dockerfile(build, directory)]
+        if any([await has_changed(name) for name in to_ask]):
+            images |= dict.fromkeys(to_ask, "")
         for name, build in builds.items():
-            image = images[name]
-            tag = with_default_tag(build.image)
-            users = {user: spec for user, spec in file.services.items() if tagged_image(spec) == tag}
-            if not image or (builds_edits and _has_dockerfile(build, directory)):
-                inputs = await run_in_thread(digest_inputs, build, directory, list(users.values()), base_ids)
-                if not image or inputs == UNKNOWN or inputs != recorded_inputs(tag, image, directory):
-                    context.out.show(message_type(f"building {name}"))
-                    image = await build_and_record(context, name, build, directory, flags, inputs)
-            base_ids |= {name: image, tag: image}
-            services |= {user: _with_built_image_label(spec, image) for user, spec in users.items()}
+            if not images[name]:
+                context.out.show(message_type(f"building {name}"))
+                images[name] = await build_and_record(context, name, build, directory, flags, await digest_inputs(name))
+            users = (
+                user for user, spec in file.services.items() if tagged_image(spec) == with_default_tag(build.image)
+            )
+            services |= {user: _with_built_image_label(file.services[user], images[name]) for user in users}
     return attrs.evolve(file, services=services)
 
 
@@ -109,20 +118,17 @@ async def _why_unsuitable(place: Place, build: Build, image: str, platform: str,
     return ""
 
 
-def _needed_builds(file: ClusterFile) -> dict[str, Build]:
-    """Return the builds in order: those of the selected services, and those of others whose images they need."""
+def _needed_builds(file: ClusterFile, bases: Mapping[str, Sequence[str]]) -> dict[str, Build]:
+    """Return the builds, bases first: those of the selected services, and those of others whose images they need."""
     services = file.services
     used_images = {*all_images(spec) for spec in services.values()}
-    bases = {*file.builds[name].bases for name in services.keys() & file.builds.keys()}
-    used_images |= {with_default_tag(file.builds[base].image) for base in bases if base in file.builds}
+    stated_bases = {*file.builds[name].bases for name in services.keys() & file.builds.keys()}
+    used_images |= {with_default_tag(file.builds[base].image) for base in stated_bases if base in file.builds}
     selected_images = {with_default_tag(build.image) for name, build in file.builds.items() if name in services}
-    dependencies = {name: list(names) for name, names in dependency_graph(services.values()).items()}
-    for name, build in file.builds.items():
-        dependencies.setdefault(name, []).extend(build.bases)
-    order = topological_groups({**services, **file.builds}, dependencies)  # an image may be the base of another
+    order = [*group for group in topological_groups({**services, **file.builds}, dependency_graph(services.values()))]
     borrowed_images = used_images - selected_images  # which no selected service builds
     builds = {}
-    for name in chain.from_iterable(order):
+    for name in chain.from_iterable(topological_groups(order, bases)):
         if name not in file.builds:
             continue
         build = file.builds[name]

@@ -56,7 +56,7 @@ class BuildContext:
         The Dockerfile and the ignore file are always included: the builder needs them, and drops them itself if they
         are ignored.
         """
-        lines = _read_lines(self.top / IGNORE_FILE)
+        lines = read_ignore_lines(self.top)
         dockerfile = self.dockerfile.resolve()
         files = {name: self.top / name for name in self._walk("", DockerIgnore(lines))}
         if lines:
@@ -90,7 +90,7 @@ def copy_additional_context(top: Path, copy: Path) -> None:
 
     Ignored directories are left out to save time. The builder applies the rest of the ignore file, which is copied too.
     """
-    ignore = DockerIgnore(_read_lines(top / IGNORE_FILE))
+    ignore = DockerIgnore(read_ignore_lines(top))
     _copy_tree(top, copy, "", ignore)
     if (top / IGNORE_FILE).is_symlink() and (top / IGNORE_FILE).exists():  # the link may lead out of the copy
         (copy / IGNORE_FILE).unlink()
@@ -134,6 +134,11 @@ def _with_root_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:
     entry.uid = entry.gid = 0
     entry.uname = entry.gname = ""
     return entry
+
+
+def read_ignore_lines(top: Path) -> list[str]:
+    """Return the lines of the ignore file at the root of a context. Raises OSError."""
+    return _read_lines(top / IGNORE_FILE)
 
 
 def _read_lines(file: Path) -> list[str]:

@@ -1,12 +1,24 @@
-"""Finds evidence that a program which is about to start would reach another server than the project's own.
+"""Decides, before `up` or `run` changes anything, whether a program would reach another server than the project's own.
 
-Nothing is changed. The user asks for that server with `--no-deps`, or by scaling its service to 0 (`zero_replicas`).
-`_FINDERS`, at the end, says when each kind of evidence is looked for. `evidence` judges what the probes find.
+The model
+---------
+A project's `db` is to listen at 5432, but something else *holds* that port: another checkout's cluster, or the system's
+PostgreSQL. The project's programs, its *callers*, would connect there all the same, and a migration would then change
+the wrong database. That cannot be undone, so such a start is refused.
+
+A taken port alone is no reason, because many are harmless, such as a debugger's. So the decision has three steps:
+
+1. Each *probe* looks for one way in which a caller can end at a holder. `_choose_probes` says when each one runs.
+2. The package `evidence` judges what a probe has found. It returns the problem with its remedy, or nothing.
+3. Evidence about a service with 0 replicas is dropped, because that is how a user asks for the other server.
+
+The usual remedy is `--free-ports`, with which the ports *move*: they get new numbers. That has dangers of its own, as a
+caller may stay behind at the old number. So before that option is advised, the probes run once more as if it were
+given, and the user learns all steps from one refusal.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 
-from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.context import Context
@@ -39,28 +51,13 @@ from swarmtui.objects.moved_ports.address_text import USUAL_PORTS
 from swarmtui.objects.specs import ServiceSpec
 lazy from swarmtui.commands.local.ports.shared_networks import find_doubled_dependencies
 
-
-class _Finder(Struct, frozen=True):
-    """Probes the ports for one kind of evidence."""
-
-    find: Callable[[Context, Start], Awaitable[list[Evidence]]]
-    applies: Callable[[Start], bool] = lambda start: True
-    # Most finders are skipped in two cases. These flags keep one.
-    in_temporary: bool = False  # a temporary cluster has its own checks, in `commands.temporary`
-    with_no_deps: bool = False  # in any other cluster, that option asks for a server outside the project
-
-    def is_needed(self, start: Start) -> bool:
-        if start.is_temporary:
-            return self.in_temporary and self.applies(start)
-        if start.options.no_deps:
-            return self.with_no_deps and self.applies(start)
-        return self.applies(start)
+_Probe = Callable[[Context, Start], Awaitable[list[Evidence]]]
 
 
 async def find_port_problem(context: Context, start: Start) -> PortProblem | None:
     """Return the reasons to refuse the command, also those that it would meet after the advised --free-ports.
 
-    A call to a service that would not answer it is reported alone, before the finders run.
+    A call to a service that would not answer it is reported alone, before any probe.
     """
     if problem := find_unserved_call(context.machine, start.project, start.callers):
         return problem
@@ -74,20 +71,51 @@ async def find_port_problem(context: Context, start: Start) -> PortProblem | Non
 
 
 async def _find_evidence(context: Context, start: Start) -> list[Evidence]:
-    found = [*await finder.find(context, start) for finder in _FINDERS if finder.is_needed(start)]
+    found: list[Evidence] = []
+    for probe in _choose_probes(start):
+        found += await probe(context, start)
     if not found:
         return []  # Reading the unselected services takes time, and most commands find no evidence.
     without_replicas = find_without_replicas(start)
     return [evidence for evidence in found if evidence.service not in without_replicas]
 
 
+def _choose_probes(start: Start) -> Iterator[_Probe]:
+    """Yield the probes that apply. Their problems are reported in this order, with the advice to move ports last."""
+    if start.moves_ports:
+        yield _unmovable_ports
+    # On a running cluster, `local.apply` holds back only the services whose dependency's port is taken.
+    if not start.is_running and not start.awaits_numbers:
+        yield _dependencies_of_other_clusters
+    if start.is_temporary:
+        return  # `local.temporary` has stricter checks of its own.
+    if start.project.has_containers:
+        yield _shared_networks
+    if start.options.no_deps:
+        return  # That option asks for servers outside the project.
+    if not start.awaits_numbers:  # Settings can be judged only with the numbers that the programs will get.
+        yield _shared_settings
+    yield _bound_dependencies
+    if start.moves_ports:
+        yield _callers_of_old_ports
+    yield _default_ports_of_other_checkouts
+    if not start.moves_ports and start.process_names:  # A container reaches its dependencies by name.
+        yield _ports_of_other_checkouts
+
+
+# ---- the probes ----
+
+
 async def _unmovable_ports(context: Context, start: Start) -> list[Evidence]:
-    """On a running cluster only another cluster counts, because the user may be running the service by hand."""
+    """Find the taken ports that a program binds itself, so that they cannot move.
+
+    On a running cluster only another cluster counts, because the user may be running the service by hand.
+    """
     machine = context.machine
     found = []
     for spec in start.services.values():
         for port in filter(None, map(fixed_target_port, spec.endpoint_spec.ports)):
-            holder = await find_other_cluster(context.machine, port, start.project.directory)
+            holder = await find_other_cluster(machine, port, start.project.directory)
             if holder is None and not start.is_running and await machine.is_port_open(port):
                 holder = machine.find_port_holder(port)
             if holder is not None:
@@ -96,12 +124,14 @@ async def _unmovable_ports(context: Context, start: Start) -> list[Evidence]:
 
 
 async def _dependencies_of_other_clusters(context: Context, start: Start) -> list[Evidence]:
+    """Find the dependencies whose ports another cluster publishes."""
     dependencies = dependencies_among(start.services, start.callers)
     taken_ports = await find_taken_by_clusters(context.machine, dependencies, start.project.directory)
     return [judge_port_of_other_cluster(start, taken) for taken in taken_ports]
 
 
 async def _shared_networks(context: Context, start: Start) -> list[Evidence]:
+    """Find the services that another checkout runs on the same network, where their name may lead to either."""
     doubled = await find_doubled_dependencies(context.place, start.project, start.services)
     return [Evidence(name, problem) for name, problem in doubled]
 
@@ -147,7 +177,7 @@ async def _callers_of_old_ports(context: Context, start: Start) -> list[Evidence
 
 
 async def _default_ports_of_other_checkouts(context: Context, start: Start) -> list[Evidence]:
-    """Probe the usual ports of servers, such as 5432, that the file does not mention."""
+    """Find the usual ports of servers, such as 5432, that the file does not mention, and another checkout holds."""
     services = _all_by_name(start)
     mentioned_ports = {*reachable_ports(services.values()), *start.old_ports()}
     holders = await find_checkout_holders(context.machine, start.project, set(USUAL_PORTS.values()) - mentioned_ports)
@@ -155,7 +185,7 @@ async def _default_ports_of_other_checkouts(context: Context, start: Start) -> l
 
 
 async def _ports_of_other_checkouts(context: Context, start: Start) -> list[Evidence]:
-    """Probe the ports of the file."""
+    """Find the ports of the file that another checkout holds. A process may have them in its code."""
     disabled = start.project.disabled_names
     ports = reachable_ports(spec for spec in all_services(start.project) if spec.name not in disabled)
     holders = await find_checkout_holders(context.machine, start.project, ports)
@@ -164,26 +194,3 @@ async def _ports_of_other_checkouts(context: Context, start: Start) -> list[Evid
 
 def _all_by_name(start: Start) -> dict[str, ServiceSpec]:
     return {spec.name: spec for spec in all_services(start.project)}
-
-
-# All that are needed run. `join_problems` keeps this order, except that it puts the advice to move the ports last.
-_FINDERS = (
-    # A program that binds a taken port itself cannot run, whatever it depends on.
-    _Finder(_unmovable_ports, lambda start: start.moves_ports, in_temporary=True, with_no_deps=True),
-    # On a running cluster, `commands.apply` holds back the services whose dependency's port is taken.
-    _Finder(
-        _dependencies_of_other_clusters,
-        lambda start: not start.is_running and not start.awaits_numbers,
-        in_temporary=True,
-        with_no_deps=True,
-    ),
-    # On a network that two checkouts share, a service's name may lead to either.
-    _Finder(_shared_networks, lambda start: start.project.has_containers, with_no_deps=True),
-    # Settings can be judged only once they have the numbers with which the programs will start.
-    _Finder(_shared_settings, lambda start: not start.awaits_numbers),
-    _Finder(_bound_dependencies),
-    _Finder(_callers_of_old_ports, lambda start: start.moves_ports),
-    _Finder(_default_ports_of_other_checkouts),
-    # Only processes matter here, because a container reaches its dependencies by name.
-    _Finder(_ports_of_other_checkouts, lambda start: not start.moves_ports and bool(start.process_names)),
-)

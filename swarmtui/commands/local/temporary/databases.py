@@ -71,7 +71,7 @@ def _written_mounts(file: ClusterFile, project: Path) -> set[Path]:
 
 def _find_databases(top: Path) -> Iterator[Path]:
     """Yield the real path of each database's file or directory. The search is breadth-first, because it has a limit."""
-    if is_database_file(top.parent, top.name) and os.path.isfile(top):
+    if is_database_file(str(top)) and os.path.isfile(top):
         yield top
     pending = deque([(top, 0)])
     count = 0
@@ -84,7 +84,8 @@ def _find_databases(top: Path) -> Iterator[Path]:
         if any(map(marks_database_directory, files)):
             yield real_path(directory, ".")
             continue
-        yield from (Path(os.path.realpath(directory / name)) for name in files if is_database_file(directory, name))
+        paths = (str(directory / name) for name in files)
+        yield from (Path(os.path.realpath(path)) for path in paths if is_database_file(path))
         if depth < DEPTH_MAX:
             pending.extend((directory / name, depth + 1) for name in subdirectories if name not in _SKIPPED_NAMES)
 

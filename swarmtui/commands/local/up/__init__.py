@@ -7,6 +7,7 @@ compose_data           checks that the services can get the anonymous volumes of
 bring_up               gathers, decides, and carries the plan out: detached, in the foreground or behind the console
 create, apply          the steps before the host starts, and the call of `local.apply` once there is a leader
 own_ports              tells the host the project's ports, at which other checkouts are to refuse its tasks
+edits                  scans for edited files, and finds the services that --wait has not restarted for them
 verdict, status_wait   the end of `up --wait`, and `status --wait`; both wait through `client.verdict`
 result                 the problems and the last line that `up` prints
 last_lines             the last output of the services that have failed

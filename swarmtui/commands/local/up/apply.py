@@ -1,7 +1,7 @@
 """The rest of `up`: waits for a leader, applies the project, and waits until it is healthy."""
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 
 import trio
@@ -37,6 +37,7 @@ from swarmtui.commands.local.up.differences import (
     describe_setting_differences,
     describe_tuning_differences,
 )
+from swarmtui.commands.local.up.edits import find_not_restarted, note_kept_volumes, scan_for_edits, with_new_images
 from swarmtui.commands.local.up.hints import check_virtual_environment
 from swarmtui.commands.local.up.last_lines import show_output_of_failed, show_output_of_unready
 from swarmtui.commands.local.up.own_ports import declare_own_ports
@@ -45,8 +46,9 @@ from swarmtui.commands.local.up.result import show_result
 from swarmtui.commands.local.up.verdict import with_verdict
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject, SelectedFiles
 from swarmtui.datadir.markers.given.file import read_kept_files
+from swarmtui.datadir.markers.seen_files import Edit
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal
-from swarmtui.objects.specs import ServiceMode
+from swarmtui.objects.specs import ServiceMode, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 lazy from swarmtui.commands.local.images.pins import add_pin_tags
 
@@ -70,6 +72,7 @@ async def apply_and_wait(
     is_applied = False
     refused_count = 0
     rejections = Rejections(services=(), count=0)
+    rebuilt: list[ServiceSpec] = []
     with deployment.image_locks, trio.move_on_after(limit_s) as timeout:
 
         def extend_deadline(progress_at: float) -> None:
@@ -97,6 +100,7 @@ async def apply_and_wait(
             schedule_only_jobs,
         )
         has_written = True
+        edits: dict[str, Edit] = {}
         if file is None:
             await release_held_services(context)
         else:
@@ -113,13 +117,19 @@ async def apply_and_wait(
                     tables = await read()
             refused_count = _compare_settings(context.out, deployment, file, tables)
             timeout.deadline = math.inf  # it would leave the file half applied, and each step has its own limit
-            rejections = await _apply_file(context, deployment, plan, file, tables)
+            judges_edits = deployment.options.wait and deployment.was_running
+            if judges_edits:
+                edits = await scan_for_edits(deployment)
+            rejections = await _apply_file(context, deployment, plan, file, tables, edits)
             timeout.deadline = trio.current_time() + limit_s
             record_applied(context, project, deployment.options, rejections.accepted)
+            rebuilt = with_new_images(rejections.accepted, tables.services)
             refused_count += rejections.count
             progress.mark_rejected(rejections.services)
             await _release_images(context, deployment, file)
             has_written = not deployment.was_running or (await fetch(context, "cluster")).index != tables.index
+            if has_written and not judges_edits:
+                await scan_for_edits(deployment)  # only now, so that it delays no task
         is_applied = True
         on_applied()
         with trio.move_on_after(health_timeout_s):
@@ -143,10 +153,21 @@ async def apply_and_wait(
             await explain_taken_ports(context, project, failed_names, rejections.held_back, with_advice=with_advice)
             quoted = await show_output_of_failed(context, deployment, outcome.troubles)
             outcome = replace(outcome, quoted_lines=(*outcome.quoted_lines, *quoted))
-            show_result(context.out, outcome, refused_count, rejections.held_back, for_run=deployment.options.for_run)
+            timeout.deadline = math.inf  # the outcome is known
+            await note_kept_volumes(context, rebuilt)
+            older_tasks = await find_not_restarted(context, edits)
+            show_result(
+                context.out,
+                outcome,
+                refused_count,
+                rejections.held_back,
+                older_tasks,
+                for_run=deployment.options.for_run,
+            )
             return refused_count + len(outcome.failures)
     progress.finish()
     fail_if_cluster_stopped(context)
+    await note_kept_volumes(context, rebuilt)
     reasons = "; ".join(health.reasons if is_applied and health.reasons else startup.reasons)
     if is_applied and health_timeout_s < math.inf:
         context.out.show(Note(f"not healthy yet: {reasons}"))
@@ -167,7 +188,12 @@ async def apply_and_wait(
 
 
 async def _apply_file(
-    context: Context, deployment: Deployment, plan: UpPlan, file: ClusterFile, tables: TableSnapshot
+    context: Context,
+    deployment: Deployment,
+    plan: UpPlan,
+    file: ClusterFile,
+    tables: TableSnapshot,
+    edits: Mapping[str, Edit],
 ) -> Rejections:
     """Turn the options of `up` into an `ApplyRequest`, apply the file, and return what was rejected."""
     options = deployment.options
@@ -186,6 +212,7 @@ async def _apply_file(
         remove_orphans=removes_orphans and may_remove_orphans(context.out, file, project.identity, tables.services),
         no_deps=options.no_deps,
         judges_edits=options.wait,
+        edits=edits,
         reset=options.reset,
         scale=dict(options.scale),
         modes_in_file=_modes_of_scaled_to_zero(project, options),

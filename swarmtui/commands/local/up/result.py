@@ -1,6 +1,6 @@
 """Prints the end of `up`: the problems, a line that sums them up, and the services' addresses."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
 from msgspec.structs import replace
 
@@ -13,6 +13,7 @@ from swarmtui.commands.cluster.waiting.last_lines import without_quoted_lines
 from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.output import Failure, Line, Note, Output, cluster_line
+from swarmtui.commands.local.edits.older_tasks import OlderTask
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
 from swarmtui.health.problems import Problem, ProblemKind, worst_problems_first
 from swarmtui.health.status import is_node_ready
@@ -21,11 +22,19 @@ from swarmtui.objects.states import TaskState
 
 
 def show_result(
-    out: Output, outcome: HealthOutcome, rejected_count: int, held_back: Collection[str] = (), *, for_run: bool = False
+    out: Output,
+    outcome: HealthOutcome,
+    rejected_count: int,
+    held_back: Collection[str] = (),
+    older_tasks: Sequence[OlderTask] = (),
+    *,
+    for_run: bool = False,
 ) -> None:
     """Show each problem as a failure if it fails `up`, and else as a note. `rejected_count` changes were rejected."""
     for text in describe_ports(outcome.optional_ports, outcome.notes):
         out.show(Note(text))
+    for older in older_tasks:
+        out.show(Note(str(older)))
     for problem in outcome.problems:
         if not _is_told_by_failure(problem, outcome):
             out.show(Note(str(problem)))
@@ -36,7 +45,7 @@ def show_result(
         out.show(Failure(without_quoted_lines(text, outcome.quoted_lines), failure.problem))
     # The cluster does not know that it lacks these services. Their errors have been shown.
     problems = worst_problems_first([*outcome.problems, *map(_held_back_problem, held_back)])
-    out.show(_last_line(replace(outcome, problems=problems), rejected_count))
+    out.show(_last_line(replace(outcome, problems=problems), rejected_count, older_tasks))
 
 
 def _held_back_problem(name: str) -> Problem:
@@ -54,7 +63,7 @@ def _is_told_by_failure(problem: Problem, outcome: HealthOutcome) -> bool:
     return problem.subject in outcome.lost_nodes or any(trouble.text == problem.cause for trouble in outcome.troubles)
 
 
-def _last_line(outcome: HealthOutcome, rejected_count: int) -> Line:
+def _last_line(outcome: HealthOutcome, rejected_count: int, older_tasks: Sequence[OlderTask]) -> Line:
     status = outcome.status
     ready_count = sum(map(is_node_ready, status.nodes))
     running_count = status.tasks.get("running", 0)
@@ -71,6 +80,10 @@ def _last_line(outcome: HealthOutcome, rejected_count: int) -> Line:
         "Nodes": len(status.nodes),
         "ReadyNodes": ready_count,
         "RunningTasks": running_count,
+        "NotRestarted": [
+            {"service": older.task.service_name, "file": older.file, "next_step": older.restart_command}
+            for older in older_tasks
+        ],
     }
     text = f"{status.name} {_describe_outcome(outcome, rejected_count)}: {', '.join(parts)}"
     return cluster_line(text, status.name, "up", **fields)

@@ -21,13 +21,12 @@ from swarmtui.commands.local.apply.retries import remember_verdict
 from swarmtui.commands.local.apply.unapplied import find_unapplied
 from swarmtui.commands.workspace.selection.project import describe_other_checkout, select_files_of
 from swarmtui.health.troubles import TroubleKind
-from swarmtui.health.working import Evidence, Finding
+from swarmtui.health.working import Finding
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.lifecycle import has_ended
 from swarmtui.util.errors import ExpectedError
 lazy from swarmtui.commands.workspace.loading.project import read_cluster_project
 
-_UNSEEN = {Evidence.NONE: "no health check", Evidence.OUTPUT: "only an output check"}
 _KINDS_OF_RUNNING_TASKS = (TroubleKind.UNHEALTHY, TroubleKind.NOT_ANSWERING)
 
 
@@ -59,19 +58,7 @@ async def show_status_once_working(
 
 
 def _describe_success(findings: Sequence[Finding]) -> str:
-    lines = []
-    if seen := [finding.service.name for finding in findings if finding.evidence not in _UNSEEN]:
-        lines.append(f"working: {', '.join(seen)}")
-    if unseen := describe_unseen(findings):
-        lines.append(unseen)
-    return "\n".join(lines)
-
-
-def describe_unseen(findings: Sequence[Finding]) -> str:
-    """Name the services of which a success says only that they run, or return ""."""
-    unseen = (finding for finding in findings if finding.evidence in _UNSEEN)
-    words = [f"{finding.service.name} ({_UNSEEN[finding.evidence]})" for finding in unseen]
-    return f"running, but no answer was seen: {', '.join(words)}" if words else ""
+    return f"working: {', '.join(finding.service.name for finding in findings)}"
 
 
 def _verdict_json(outcome: WorkingOutcome) -> dict[str, Any]:

@@ -8,8 +8,8 @@ from swarmtui.client.verdict.wait import WorkingRequest
 from swarmtui.commands.cluster.waiting.cluster import HealthOutcome
 from swarmtui.commands.cluster.waiting.cluster_poll import poll_cluster
 from swarmtui.commands.framework.context import Context
-from swarmtui.commands.framework.output import Failure, Line, Note, Output
-from swarmtui.commands.local.up.status_wait import describe_unseen, is_caused_by_running_task, show_output_of_findings
+from swarmtui.commands.framework.output import Failure, Note, Output
+from swarmtui.commands.local.up.status_wait import is_caused_by_running_task, show_output_of_findings
 from swarmtui.health.notes import find_notes
 from swarmtui.health.working import Finding
 from swarmtui.objects.records import Task
@@ -21,8 +21,6 @@ async def with_verdict(context: Context, outcome: HealthOutcome, request: Workin
     if not request.names:
         return outcome
     verdict = await context.cluster.wait_until_working(request)
-    if not verdict.failure and (unseen := describe_unseen(verdict.findings)):
-        context.out.show(Line(unseen))
     if not verdict.failure and not verdict.has_waited:
         return outcome
     is_temporary = context.cluster.manifest.is_temporary  # the error of `swarmtui.start` has the output

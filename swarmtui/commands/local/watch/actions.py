@@ -234,8 +234,9 @@ async def _rebuild_and_restart(
         if not service.stopped and not service.schedule:
             reports.follow(service, old_ids)
         report.restarted(service)
-        if image_id and (kept_volumes := describe_kept_volumes(service.spec, service.spec, context.cluster.directory)):
-            context.out.show(Note(kept_volumes))
+        if image_id:
+            for text in await describe_kept_volumes(context.place, context.cluster.manifest.id, service.spec, image_id):
+                context.out.show(Note(text))
     return is_restarted
 
 

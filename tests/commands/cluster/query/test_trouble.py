@@ -386,7 +386,7 @@ async def test_a_paused_update_is_reported_by_service_ls_and_retried_by_up(
     (tmp_path / "cluster.toml").write_text(FILE)
     await run_command("up -d")
     update_status(empty.cluster, UpdateState.PAUSED, f"update paused {FAILED}")
-    said = f"web: update paused {FAILED}; resume with: swarmtui service update web"
+    said = f"web: update paused {FAILED}; see: swarmtui logs web; once it is repaired, run: swarmtui up --wait"
     assert said in texts(await run_command("service ls"))
     await run_command("up -d")
     assert said not in texts(await run_command("service ls"))

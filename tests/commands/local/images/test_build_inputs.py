@@ -1,98 +1,92 @@
-"""Which edits make `up --wait` build an image again."""
+"""Which edits make `up --wait` ask the builder, and in which order."""
 
 from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.local.images.build_inputs import UNKNOWN, digest_inputs
-from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec, TaskSpec
-from swarmtui.objects.states import MountType
+from swarmtui.commands.local.images.build_inputs import UNKNOWN, BuildInputs, find_bases
 from swarmtui.project.compose.build import Build
-
-FILES = ("app.py", "src/lib.py", "package.json", "package-lock.json", "ignored.log", ".git/index", ".swarmtui/host.log")
-ALL = "FROM base\nWORKDIR /app\nCOPY . .\n"
-PACKAGES = "FROM base\nWORKDIR /app\nCOPY package*.json ./\nRUN npm ci\nCOPY . .\n"
-STAGES = """
-FROM base AS dev
-WORKDIR /app
-COPY . .
-FROM dev AS compiler
-RUN make
-FROM nginx
-COPY --from=compiler /app/dist /site
-"""
-HEREDOC = "FROM base\nRUN <<END\nCOPY app.py /\nEND\nCOPY --chown=1 \\\n  # a comment\n  src /src\n"
+from swarmtui.project.compose.build_flags import CONTEXT_FLAG, BuildFlag
 
 
-def service(mounts: str) -> ServiceSpec:
-    binds = tuple(Mount(MountType.BIND, *mount.split(":")) for mount in mounts.split())
-    return ServiceSpec("web", task_template=TaskSpec(ContainerSpec(mounts=binds)))
+def write(directory: Path, files: dict[str, str]) -> None:
+    for name, text in files.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(text)
 
 
-def write_project(directory: Path, dockerfile: str) -> None:
-    for name in FILES:
-        (directory / name).parent.mkdir(exist_ok=True)
-        (directory / name).write_text("old")
-    (directory / ".dockerignore").write_text("*.log")
-    (directory / "Dockerfile").write_text(dockerfile)
+def digest(directory: Path, *base_ids: str, context: str = ".", **settings) -> str:
+    return BuildInputs(directory).digest(Build("shop-web", context, **settings), base_ids)
+
+
+@pytest.fixture
+def project(tmp_path):
+    files = {"Dockerfile": "FROM base", ".dockerignore": "*.log\ndocs\n!docs/api.md", "data/PG_VERSION": "17"}
+    write(tmp_path, {**files, "app.py": "old", "src/lib.py": "old"})
+    return tmp_path
 
 
 @pytest.mark.parametrize(
-    ("dockerfile", "target", "mounts", "edited", "builds"),
+    ("edited", "counts"),
     [
-        (ALL, "", [""], "app.py", True),
-        (ALL, "", [""], "src/new.py", True),
-        (ALL, "", [""], "ignored.log", False),
-        (ALL, "", [""], ".git/index", False),
-        (ALL, "", [""], ".swarmtui/host.log", False),
-        (ALL, "", [".:/app"], "app.py", False),
-        (ALL, "", [".:/app"], "Dockerfile", True),
-        (ALL, "", [".:/elsewhere"], "app.py", True),
-        (ALL, "", ["./src:/app/src"], "src/lib.py", False),
-        (ALL, "", ["./src:/app/src"], "app.py", True),
-        (ALL, "", ["./app.py:/app/app.py"], "app.py", False),
-        (ALL, "", [".:/app", ""], "app.py", True),  # a second service runs the image's copy
-        (ALL, "", [".:/app", "./src:/app/src"], "src/lib.py", False),
-        ("FROM base\nCOPY . .", "", [".:/app"], "app.py", False),  # only the base image knows the directory
-        ("FROM base\nCOPY src /app/src", "", [".:/app"], "src/lib.py", False),
-        ("FROM base\nCOPY src /app/src", "", [""], "app.py", False),
-        ('FROM base\nADD ["app.py", "/app/"]', "", [""], "app.py", True),
-        ("FROM base\nCOPY $NAME /app/", "", [""], "app.py", True),
-        ("FROM base\nRUN --mount=type=bind,source=app.py,target=a make", "", [".:/app"], "app.py", True),
-        ("FROM base\nRUN --mount=type=cache,target=/cache make", "", [""], "app.py", False),
-        (PACKAGES, "", [".:/app"], "package-lock.json", True),
-        (PACKAGES, "", [".:/app"], "app.py", False),
-        (STAGES, "dev", [".:/app"], "app.py", False),
-        (STAGES, "", [".:/app"], "app.py", True),  # the image has what was compiled from it
-        (HEREDOC, "", [""], "app.py", False),
-        (HEREDOC, "", [""], "src/lib.py", True),
+        ("app.py", True),
+        ("Dockerfile", True),
+        ("src/new.py", True),
+        ("docs/api.md", True),
+        ("PG_VERSION", True),
+        ("notes.db", True),
+        ("docs/guide.md", False),
+        ("ignored.log", False),
+        (".git/index", False),
+        (".swarmtui/host.log", False),
+        ("src/__pycache__/lib.pyc", False),
+        ("data/base/1/2608", False),
+        ("dump.rdb", False),
+        ("src/app.sqlite3-wal", False),
     ],
 )
-def test_only_an_edit_that_reaches_the_container_through_its_image_builds(
-    tmp_path, dockerfile, target, mounts, edited, builds
-):
-    def digest() -> str:
-        return digest_inputs(Build("shop-web", ".", target=target), tmp_path, list(map(service, mounts)), {})
-
-    write_project(tmp_path, dockerfile)
-    before = digest()
-    with (tmp_path / edited).open("a") as file:
-        file.write("\n# new")
-    assert UNKNOWN not in (before, digest())
-    assert (digest() != before) == builds
+def test_every_file_of_the_context_counts_but_those_that_programs_write(project, edited, counts):
+    before = digest(project)
+    write(project, {edited: "what is new"})
+    assert UNKNOWN not in (before, digest(project))
+    assert (digest(project) != before) == counts
 
 
-def test_a_deleted_file_an_argument_and_a_base_image_of_the_project_count(tmp_path):
-    def digest(base_ids: dict[str, str], **settings) -> str:
-        return digest_inputs(Build("shop-web", ".", **settings), tmp_path, [service("")], base_ids)
+def test_a_deleted_file_an_argument_and_a_base_image_of_the_project_count(project):
+    before = digest(project)
+    assert digest(project, "1") != digest(project, "2")
+    assert digest(project, args={"MODE": "dev"}) != before
+    assert digest(project, args={"KEY": None}, variables={"KEY": "1"}) != digest(project, args={"KEY": None})
+    (project / "src/lib.py").unlink()
+    assert digest(project) != before
+    (project / "Dockerfile").unlink()
+    assert digest(project) == UNKNOWN
 
-    write_project(tmp_path, ALL)
-    before = digest({})
-    assert digest({"other:latest": "1"}) == before
-    assert digest({"base:latest": "1"}) != digest({"base:latest": "2"})
-    assert digest({}, args={"MODE": "dev"}) != before
-    assert digest({}, args={"KEY": None}, variables={"KEY": "1"}) != digest({}, args={"KEY": None})
-    (tmp_path / "src/lib.py").unlink()
-    assert digest({}) != before
-    (tmp_path / "Dockerfile").unlink()
-    assert digest({}) == UNKNOWN
+
+def test_an_additional_context_counts(project):
+    write(project, {"web/Dockerfile": "FROM base"})
+    settings = {"context": "web", "flags": (BuildFlag(CONTEXT_FLAG, "shared=", "src"),)}
+    before = digest(project, **settings)
+    write(project, {"app.py": "what is new"})
+    assert digest(project, **settings) == before
+    write(project, {"src/lib.py": "what is new"})
+    assert digest(project, **settings) != before
+
+
+@pytest.mark.parametrize(
+    ("image", "settings", "is_base"),
+    [
+        ("shop-base", {"dockerfile_inline": "FROM shop-base"}, True),
+        ("shop-base:2", {"dockerfile_inline": "ARG TAG\nFROM shop-base:${TAG}"}, True),
+        ("localhost:5000/base:2", {"dockerfile_inline": "FROM localhost:5000/base:2"}, True),
+        ("shop-base", {"dockerfile_inline": "ARG BASE=shop-base\nFROM $BASE"}, True),
+        ("shop-base", {"dockerfile_inline": "ARG BASE\nFROM ${BASE:-shop-base}"}, True),
+        ("shop-base", {"dockerfile_inline": "FROM $BASE", "args": {"BASE": "shop-base:2"}}, True),
+        ("shop-base", {"dockerfile_inline": "FROM other", "bases": ("base",)}, True),
+        ("shop-base", {"dockerfile_inline": "FROM shop-base-old"}, False),
+        ("shop-web", {"dockerfile_inline": "# builds shop-web"}, False),
+    ],
+)
+def test_an_image_that_a_build_mentions_is_its_base(tmp_path, image, settings, is_base):
+    builds = {"web": Build("shop-web", ".", **settings), "base": Build(image, "base")}
+    assert find_bases("web", builds, tmp_path) == ["base"] * is_base

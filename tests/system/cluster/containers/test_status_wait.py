@@ -69,27 +69,61 @@ def test_up_wait_applies_an_edit_in_place_but_not_what_the_container_writes(proj
         return project.run("exec", "-T", "web", "cat", "/tmp/read").stdout.split()
 
     directory = project.directory
-    written = ["app.log", "app.sqlite", "items.json"]
-    for name in ("page", "conf.json", "generated.conf", *written):
+    written = ["app.log", "app.sqlite"]
+    for name in ("page", "realm", "generated.conf", *written):
         (directory / name).write_text("first\n")
-    mounts = ["./page:/page:ro", *(f"./{name}:/{name}" for name in ("conf.json", "generated.conf", *written))]
-    program = "echo more >> /generated.conf; cat /page /conf.json > /tmp/read; exec sleep 1000"
+    mounts = ["./page:/page:ro", *(f"./{name}:/{name}" for name in ("realm", "generated.conf", *written))]
+    program = "echo more >> /generated.conf; cat /page /realm > /tmp/read; exec sleep 1000"
     compose(project, {"web": box(program, volumes=mounts, healthcheck={"test": "grep -q . /tmp/read"})})
     project.run("up", "--wait")
 
     project.run("exec", "-T", "web", "sh", "-c", f"cd /; echo more | tee -a {' '.join(written)}")
     (directory / "page").write_text("first\n")  # saved without a change
-    result = project.run("up", "--wait")
-    assert "restarted" not in result.stdout
-    assert [name for name in written if name in result.stderr] == ["items.json"]
+    assert "restarted" not in project.run("up", "--wait").stdout
 
     (directory / "page").write_text("second\n")
     assert "its mounted page was edited" in project.run("status", "--wait", expect=1).stderr
     project.run("up", "--wait")
     assert read_at_start() == ["second", "first"]
 
-    (directory / "conf.json").write_text("third\n")
+    (directory / "realm").write_text("third\n")
     project.run("status", "--wait")
     assert "restarted" not in project.run("up", "-d").stdout
     project.run("up", "--wait")
     assert read_at_start() == ["second", "third"]
+
+
+def test_the_builder_decides_what_an_edit_changes(project: RealCluster) -> None:
+    def read(path: str) -> str:
+        return project.run("exec", "-T", "web", "cat", path).stdout
+
+    directory = project.directory
+    (directory / "base").mkdir()
+    (directory / "web").mkdir()
+    (directory / "base/Dockerfile").write_text(f"FROM {IMAGE}\nCOPY system /\n")
+    (directory / "base/system").write_text("first")
+    steps = "WORKDIR /app\nCOPY packages .\nRUN mkdir /modules && cp packages /modules/installed"
+    (directory / "web/Dockerfile").write_text(f"ARG TAG=1\nFROM edited-base:${{TAG}}\n{steps}\n")
+    (directory / "web/packages").write_text("first")
+    web = box("exec sleep 1000", image="edited-web", build="web", volumes=["modules:/modules", "uploads:/uploads"])
+    base = box("true", image="edited-base:1", build="base")
+    compose(project, {"web": web, "base": base}, volumes={"modules": None, "uploads": None})
+    project.run("up", "--wait")
+
+    project.run("exec", "-T", "web", "sh", "-c", "echo kept > /own-file")
+    (directory / "web/unused").write_text("new")
+    assert "building web" in project.run("up", "--wait").stdout
+    assert read("/own-file") == "kept\n"
+    assert "building" not in project.run("up", "--wait").stdout
+
+    (directory / "base/system").write_text("second")
+    (directory / "web/packages").write_text("second")
+    said = project.run("up", "--wait").stderr
+    assert (read("/system"), read("/modules/installed")) == ("second", "first")
+    assert "keeps the old files in the volume modules at /modules; for a new volume" in said
+    assert "uploads" not in said
+
+    web["volumes"][0] = "modules2:/modules"
+    compose(project, {"web": web, "base": base}, volumes={"modules2": None, "uploads": None})
+    assert "old files" not in project.run("up", "--wait").stderr
+    assert read("/modules/installed") == "second"

@@ -92,3 +92,17 @@ def test_run_reaches_the_cluster_and_returns_the_programs_exit_code(cluster: Rea
     assert cluster.run("kv", "get", "by").stdout == "hand"
     cluster.run("down")
     assert cluster.run("run", "web", "--", "sh", "-c", "exit 3", expect=3).stderr == ""
+
+
+def test_a_command_gets_the_servers_port_only_while_that_does_not_run(cluster: RealCluster) -> None:
+    def port_of(*options: str) -> str:
+        return cluster.run("run", *options, "web", "sh", "-c", "echo $PORT").stdout.strip()
+
+    port = str(free_port())
+    (cluster.directory / ".env").write_text(f"PORT={port}\n")
+    (cluster.directory / "Procfile").write_text("web: python -m http.server --bind 127.0.0.1 $PORT\n")
+    cluster.run("up", "-d")
+    assert port_of() not in ("", port)
+    assert port_of("-e", f"PORT={port}") == port
+    cluster.run("stop", "web")
+    assert port_of() == port

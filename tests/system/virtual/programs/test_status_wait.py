@@ -89,10 +89,9 @@ async def test_a_pass_clears_an_unhealthy_task_also_without_a_time_limit(world):
 
 
 @simulated
-async def test_a_success_names_the_services_whose_answers_were_not_seen(world):
+async def test_a_success_has_each_services_evidence_only_in_json(world):
     await Edits(world).start(web=CHECKED, api=AFTER_MIGRATION, migrate="command: 'true'")
-    last_lines = (await world.must("status --wait")).splitlines()[-2:]
-    assert last_lines == ["working: migrate, web", "running, but no answer was seen: api (no health check)"]
+    assert (await world.must("status --wait")).splitlines()[-1] == "working: api, migrate, web"
     services = (await ask(world)).status["wait"]["services"]
     assert [service["evidence"] for service in services] == ["none", "exit-code", "health-check"]
 
