@@ -43,6 +43,11 @@ class Volume(Struct, frozen=True, kw_only=True):
     is_of_moved_cluster: bool = False  # it was taken over from a `.swarmtui/` that still exists elsewhere
     outside_container: str = ""  # a container outside this cluster that mounts it
 
+    @property
+    def can_be_found(self) -> bool:
+        """Whether a new cluster could find it. An anonymous volume of Compose's is found only through its container."""
+        return self.owner is not Owner.COMPOSE or not self.slot_key or bool(self.outside_container)
+
 
 @attrs.frozen(kw_only=True)
 class Rules:
@@ -109,8 +114,7 @@ def why_kept(volume: Volume, rules: Rules) -> KeepReason | None:
 def reused_from_compose(kept_volumes: Mapping[Volume, KeepReason], rules: Rules) -> list[Volume]:
     """Return the volumes of Compose's with which the next `up` would start, so that nothing has started over."""
     of_compose = (volume for volume, reason in kept_volumes.items() if reason is KeepReason.CREATED_BY_COMPOSE)
-    # An anonymous volume is found only through Compose's container.
-    findable = (volume for volume in of_compose if volume.outside_container or not volume.slot_key)
+    findable = (volume for volume in of_compose if volume.can_be_found)
     return [volume for volume in findable if rules.uses(volume) and not volume.is_elsewhere]
 
 

@@ -126,7 +126,7 @@ def describe_kept(kept_volumes: Mapping[Volume, KeepReason], directory: Path, *,
         volumes = [volume for volume in kept_volumes if kept_volumes[volume] is reason and volume.name]
         if not volumes:
             continue
-        if not are_found_again:
+        if not are_found_again or not all(volume.can_be_found for volume in volumes):
             statement = f"kept the volumes {description}"
         elif reason is KeepReason.ELSEWHERE:
             statement = f"kept the volumes {description}, and the next `up` with that engine uses them again"
