@@ -19,7 +19,7 @@ from swarmtui.console.actions import view_keys
 from swarmtui.console.actions.change_keys import ChangeKeys
 from swarmtui.console.actions.colour_keys import ColourKeys
 from swarmtui.console.actions.command_sequence import CommandSequence
-from swarmtui.console.actions.console_commands import run_console_command
+from swarmtui.console.actions.console_commands import names_recording, run_console_command, shows_its_arguments
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.developer_keys import DeveloperKeys
 from swarmtui.console.actions.dispatch import CommandDispatcher
@@ -51,7 +51,7 @@ from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.painter import Painter
 from swarmtui.console.panes.bars.command_line import CommandLine
 from swarmtui.console.share.app import ShareableApp
-from swarmtui.console.share.private_commands import PROMPT_REFUSAL, WRITE_REFUSAL
+from swarmtui.console.share.private_commands import PROMPT_REFUSAL, RECORD_REFUSAL, WRITE_REFUSAL
 from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_diff import ScreenDiff
@@ -509,6 +509,9 @@ class ConsoleApp(ShareableApp):
             if message.is_private and any(self.dispatcher.writes_key(command.words) for command in commands):
                 self.notify(WRITE_REFUSAL, severity="warning")
                 return
+            if message.is_private and any(names_recording(command.words) for command in commands):
+                self.notify(RECORD_REFUSAL, severity="warning")
+                return
             for command in commands:
                 self.dispatcher.note_typed(command.words, is_private=message.is_private)
             self.run_typed_line(commands)
@@ -526,12 +529,20 @@ class ConsoleApp(ShareableApp):
             self.run_worker(sequence.run(commands), group="commands", exit_on_error=False)
 
     def run_typed_command(self, words: list[str]) -> None:
-        if words and not run_console_command(self, self._key_context, words):
+        if self._would_show_private_words(words):
+            self.dispatcher.show_concealed_outcome(has_failed=True)
+        elif words and not run_console_command(self, self._key_context, words):
             self.dispatcher.submit(self.dispatcher.typed_invocation(words), typed=True)
+
+    def _would_show_private_words(self, words: Sequence[str]) -> bool:
+        """Whether a command that was typed while the screen was hidden gets its turn only now that it is shown."""
+        return shows_its_arguments(words) and self.dispatcher.must_conceal(self.dispatcher.typed_invocation(words))
 
     async def _console_command_answer(self, words: Sequence[str]) -> Answer | None:
         """Run the command if the console implements it itself. Such a command answers with a notification."""
         self._last_notification = Answer(0)
+        if self._would_show_private_words(words):
+            return Answer(1)
         if not run_console_command(self, self._key_context, words):
             return None
         refreshed = asyncio.Event()

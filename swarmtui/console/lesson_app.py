@@ -45,7 +45,7 @@ from swarmtui.console.live.trio_host import TrioStopped
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.panes.teaching.lesson_panel import ClientPicture, LessonPanel
 from swarmtui.console.share.app import HIDE_KEY_BYTE
-from swarmtui.console.share.private_commands import PrivateCommands
+from swarmtui.console.share.private_commands import PROMPT_REFUSAL, PrivateCommands
 from swarmtui.console.terminal.running import run_on_terminal
 from swarmtui.console.terminal.textual_internals import Action
 from swarmtui.console.terminal.typed_ahead import take_typed_keys
@@ -337,6 +337,8 @@ class LessonApp(ConsoleApp):
                 self._referee.request_test()
             case PageAction.EXPLAIN_EXERCISE:
                 self.notify("the exercise goes on by itself once every goal has a ✓; h gives a hint")
+            case PageAction.PLAY if self.panel.answer.has_hidden_text:
+                self.notify(PROMPT_REFUSAL, severity="warning")
             case PageAction.PLAY:
                 self._play_page()
             case PageAction.STAY:

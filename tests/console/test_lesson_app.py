@@ -2,7 +2,7 @@
 
 import asyncio
 from pathlib import Path
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from hypothesis import given
@@ -16,10 +16,11 @@ from swarmtui.console.layouts import EVENTS, PANES, ScreenLayout
 from swarmtui.console.lesson_app import LessonApp, Sequel
 from swarmtui.console.lesson_view import arrange_lesson
 from swarmtui.console.panes.teaching.lesson_panel import ANSWER_LETTERS_MAX
+from swarmtui.console.share.presenter import Share
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.lessons.progress import finished_lessons
-from tests.console.support.driver import press
+from tests.console.support.driver import press, until
 from tests.console.support.fake_cluster import ScriptedCluster
 from tests.console.support.lab_steps import ELECTION, steps_seen
 from tests.console.support.raw_input import type_burst
@@ -219,5 +220,34 @@ def test_letters_that_arrive_together_fill_the_answer_as_if_typed_one_by_one():
                 await type_burst(app, typed)
                 assert app.panel.typed_answer == too_long[:-1]
                 await pilot.press("ctrl+u")
+
+    asyncio.run(answer())
+
+
+def test_an_answer_that_is_typed_while_the_screen_is_hidden_is_refused_and_forgotten():
+    cluster, lesson = ScriptedCluster(), find_lesson("kill-leader", Path())
+    app = LessonApp(
+        cluster.manifest,
+        cluster,
+        lesson,
+        Player(AsyncMock()),
+        AsyncMock(),
+        now=lambda: cluster.now,
+        paint_interval_s=None,
+    )
+
+    async def answer():
+        async with app.run_test(size=(80, 24), notifications=True) as pilot:
+            await pilot.press("pagedown")
+            await app.workers.wait_for_complete()
+            page = app.course.page_index
+            app.share = Share("http://127.0.0.1:1/path", Mock(viewers=0), Mock())
+            assert "show the screen first" in await press(app, pilot, "ctrl+o", *"hunter", "enter")
+            await pilot.press("ctrl+o")
+            await until(app, pilot, lambda: not app.share.is_hidden)
+            assert "hunter" not in await press(app, pilot)
+            assert app.course.page_index == page
+            await pilot.press(*"n2", "enter")
+            await until(app, pilot, lambda: app.course.answers[-1] == "n2")
 
     asyncio.run(answer())

@@ -35,6 +35,15 @@ class ConsoleActions(Protocol):
     def show_output(self, target: KeyTarget | None, *more: KeyTarget) -> None: ...
 
 
+def names_recording(words: Sequence[str]) -> bool:
+    return len(words) > 1 and words[0] == "record"
+
+
+def shows_its_arguments(words: Sequence[str]) -> bool:
+    """Whether the console implements the command itself, and may quote an argument in its answer."""
+    return len(words) > 1 and words[0] in ("theme", "save", "sd", "logs", "log")
+
+
 def run_console_command(app: ConsoleActions, context: KeyContext, words: Sequence[str]) -> bool:
     """Run the command if the console implements it itself, and return whether it did."""
     match words:

@@ -10,6 +10,7 @@ from textual.filter import LineFilter
 from textual.screen import Screen
 
 from swarmtui.console.drawing.emoji_width import PLAIN_EMOJI
+from swarmtui.console.share.text_field import TextField
 from swarmtui.console.terminal.sixteen_colours import filters_for_terminal
 from swarmtui.console.terminal.textual_internals import BaseApp, rebind
 lazy from swarmtui.console.share.presenter import Share, ShareBar
@@ -71,11 +72,18 @@ class ShareableApp(BaseApp):
             self._is_about_to_show = False
             self.share.show()
 
+    def _text_fields(self) -> list[TextField]:
+        return [field for screen in self.screen_stack for field in screen.query(TextField)]
+
     def before_hiding(self) -> None:
         self._screens_when_hidden = self.screen_stack
+        for field in self._text_fields():
+            field.before_hiding()
 
     def before_showing(self) -> None:
         """Close the pages and dialogs that were opened meanwhile, because they quote commands."""
+        for field in self._text_fields():
+            field.before_showing()
         for screen in reversed(self.screen_stack[1:]):
             if screen not in self._screens_when_hidden:
                 screen.dismiss()

@@ -10,6 +10,7 @@ WRITE_REFUSAL = (
     "no key is written while the screen is hidden, because the viewers would read it in the log; "
     "store a password with: secret create NAME FILE"
 )
+RECORD_REFUSAL = "the name of a recording is shown when it ends; show the screen first, with ctrl+o"
 PROMPT_REFUSAL = "what you type at this prompt would stay on the screen; show the screen first, with ctrl+o"
 
 

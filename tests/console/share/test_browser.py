@@ -16,8 +16,18 @@ pytestmark = [pytest.mark.slow, pytest.mark.cluster]
 MARKUP = "<script>alert(1)</script><img src=x>"
 DEVICES = {
     "desktop": {"viewport": {"width": 1440, "height": 900}},
-    "phone": {"viewport": {"width": 390, "height": 844}, "device_scale_factor": 3, "is_mobile": True},
+    "phone": {
+        "viewport": {"width": 390, "height": 844},
+        "device_scale_factor": 3,
+        "is_mobile": True,
+        "has_touch": True,
+    },
 }
+IS_NOTICE_IN_VIEW = """() => {
+    const { left, right, top, bottom } = document.getElementById("notice").getBoundingClientRect();
+    const { offsetLeft: x, offsetTop: y, width, height } = visualViewport;
+    return left >= x - 1 && right <= x + width + 1 && top >= y && bottom <= y + height;
+}"""
 ROW_ENDS = "[...document.querySelectorAll('#screen div')].map(row => row.lastChild.getBoundingClientRect().right)"
 
 
@@ -59,6 +69,7 @@ def test_browsers_follow_the_console(cluster, browser, tmp_path):
             page.screenshot(path=tmp_path / f"{name}.png")
             assert page.locator("#screen :not(div, span)").count() == 0
             assert page.evaluate(ROW_ENDS) == pytest.approx([device["viewport"]["width"]] * 36, abs=4)
+        assert page.get_by_text("Tap the screen").is_visible()
         page.click("#viewport")
         assert page.locator("#viewport").bounding_box()["width"] > 900
         assert requested == {url, f"{url}/events"}
@@ -76,6 +87,10 @@ def test_browsers_follow_the_console(cluster, browser, tmp_path):
         terminal.type("\x0f", "SHARED")
         wait_for_text("with 1 of 1 votes")
     page.get_by_text("has stopped sharing").wait_for()
+    page.evaluate("scrollTo(400, 0)")
+    page.screenshot(path=tmp_path / "stopped.png")
+    wait_for(lambda: page.evaluate(IS_NOTICE_IN_VIEW), "the notice in the zoomed view")
+    assert float(page.evaluate("getComputedStyle(document.getElementById('viewport')).opacity")) < 0.5
 
 
 @pytest.mark.parametrize(

@@ -1,15 +1,19 @@
 """What the presenter types while the screen is hidden is not shown to the viewers afterwards."""
 
+import ast
 import asyncio
 import os
 import pty
 import sys
+from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 
+import swarmtui
 from swarmtui.console.actions.dispatch import CommandResult
 from swarmtui.console.share.presenter import Share
+from swarmtui.console.share.text_field import TextField
 from swarmtui.console.terminal.typed_ahead import take_typed_keys
 from swarmtui.interpreter.answer import Answer
 from tests.console.support.driver import press, settle, until
@@ -57,7 +61,7 @@ def test_a_line_that_was_not_entered_is_gone_too(ui):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("line", [COMMAND, f"status; {COMMAND}"])
+@pytest.mark.parametrize("line", [COMMAND, f"status; {COMMAND}", f"status; theme {SECRET}"])
 def test_a_command_that_ends_later_says_only_how_it_ended(ui, line):
     async def scene(app, cluster, pilot):
         may_end = asyncio.Event()
@@ -160,6 +164,55 @@ def test_a_screen_that_begins_hidden_refuses_a_write_too(ui):
         assert "secret create" in await press(app, pilot, "enter")
 
     ui(scene, toasts=True)
+
+
+def test_every_text_field_forgets_what_is_typed_while_the_screen_is_hidden():
+    editors = {"Input", "MaskedInput", "TextArea"}
+    uses = set()
+    for path in Path(swarmtui.__file__).parent.rglob("*.py"):
+        source = path.read_text()
+        if "textual.widgets" in source:
+            for node in ast.walk(ast.parse(source)):
+                made = node.bases if isinstance(node, ast.ClassDef) else [getattr(node, "func", None)]
+                uses |= {path.name for name in made if name and ast.unparse(name).split(".")[-1] in editors}
+    assert uses == {"text_field.py"}
+
+
+@pytest.mark.slow
+def test_a_text_field_keeps_only_what_was_typed_in_public(ui):
+    async def scene(app, cluster, pilot):
+        app.share = Share("http://127.0.0.1:1/path", Mock(viewers=0), Mock())
+        field = TextField()
+        await app.screen.mount(field)
+        field.focus()
+        await pilot.press("a", "ctrl+o", *SECRET)
+        assert field.has_hidden_text
+        await show_again(app, pilot)
+        await pilot.press("end", "b")
+        assert field.value == "ab"
+
+    ui(scene)
+
+
+@pytest.mark.slow
+def test_a_recording_gets_no_name_while_the_screen_is_hidden(ui, tmp_path):
+    async def scene(app, cluster, pilot):
+        await hide_and_type(app, pilot, f"record {tmp_path / SECRET}")
+        assert "show the screen first" in await press(app, pilot, "enter")
+        assert app.state.recorder.path is None
+
+    ui(scene, toasts=True)
+
+
+@pytest.mark.slow
+def test_a_public_filter_outlasts_the_hiding(ui):
+    async def scene(app, cluster, pilot):
+        app.share = Share("http://127.0.0.1:1/path", Mock(viewers=0), Mock())
+        await press(app, pilot, "5", "slash", *"n1", "ctrl+o", *SECRET)
+        assert SECRET not in await show_again(app, pilot)
+        assert app.main_screen.current_list.filter == "n1"
+
+    ui(scene)
 
 
 def test_keys_that_were_pressed_between_two_lessons_are_taken_without_a_newline(monkeypatch):

@@ -12,11 +12,13 @@ from textual.message import Message
 from textual.suggester import Suggester
 from textual.widgets import Input, Label
 
+from swarmtui.console.share.text_field import TextField
+
 HISTORY_MAX = 200
 COMPLETION_WAIT_S = 0.5  # later keys wait meanwhile
 
 
-class _OneLine(Input):
+class _OneLine(TextField):
     def on_paste(self, event: events.Paste) -> None:
         if len(event.text.strip().splitlines()) > 1:
             self.notify("only the first line was pasted", severity="warning")
@@ -134,7 +136,7 @@ class CommandLine(Horizontal):
             self.history = [*self.history, command][-HISTORY_MAX:]
 
     def action_leave(self) -> None:
-        if self.sign == "/":
+        if self.sign == "/" and not self._is_private:  # a private line has not changed the filter
             self.post_message(self.Filtered("", done=True))
         self.close()
 

@@ -6,7 +6,6 @@ import attrs
 from textual import events
 from textual.app import ComposeResult
 from textual.containers import Vertical
-from textual.widgets import Input
 
 from swarmtui.commands.framework.request_log import LoggedRequest, RequestState
 from swarmtui.commands.local.teaching.player import Player
@@ -21,6 +20,7 @@ from swarmtui.console.layouts import TALL
 from swarmtui.console.panes.base.line_widget import LineWidget
 from swarmtui.console.panes.teaching.client_rows import client_rows
 from swarmtui.console.panes.teaching.exercise_rows import goal_rows, help_labels, help_rows
+from swarmtui.console.share.text_field import TextField
 from swarmtui.console.view import View
 from swarmtui.lessons.course import Course
 from swarmtui.lessons.lesson import Exercise
@@ -57,7 +57,7 @@ class _Keys(_Lines):
             self.app.simulate_key(key)
 
 
-class _AnswerField(Input):
+class _AnswerField(TextField):
     def on_paste(self, event: events.Paste) -> None:
         """Paste as much as fits. Textual would refuse all of it."""
         room = ANSWER_LETTERS_MAX - len(self.value) + len(self.selected_text)
@@ -111,7 +111,7 @@ class LessonPanel(Vertical):
 
     @property
     def typed_answer(self) -> str:
-        return self.answer.value.strip(" .")
+        return "" if self.answer.has_hidden_text else self.answer.value.strip(" .")
 
     def enter_answer(self, typed: str) -> None:
         self.answer.value = typed
