@@ -3,7 +3,7 @@
 Data flows one way. A backend (`live/`) produces observations, which `feed` buffers until the next repaint. `model/`
 folds them into an immutable snapshot. `panes/` draw the snapshot with the functions in `drawing/`, at the positions
 that `arrangement` computes. `history/` rebuilds earlier snapshots, through which `story_player` plays the `stories/`.
-It also keeps the managers' Raft steps, which `raft_screen/` draws.
+It also keeps the managers' Raft steps, which `step_rows/` turns into rows and `raft_screen/` draws.
 Keys (`keys/`) and the `:` line change the cluster only by running the same commands as the command line (`actions/`).
 
 `state` holds all of this data, `app` is the Textual application and `cluster_screen` its main screen, which `painter`

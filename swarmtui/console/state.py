@@ -16,6 +16,7 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation
 from swarmtui.console.output_follower import OutputFollower
 from swarmtui.console.share.private_commands import PrivateCommands
+from swarmtui.console.step_rows.kept import KeptRows
 from swarmtui.console.stories.own_changes import OwnChanges
 from swarmtui.console.story_player import StoryPlayer
 from swarmtui.console.view import HeldView, StepReplay, View, output_until
@@ -54,6 +55,7 @@ class ConsoleState:
         self.travel = Travel(self.model, self.now, utc=utc)
         self.story_player = StoryPlayer(self.now)
         self._step_replay: StepReplay | None = None
+        self._kept_rows = KeptRows()
         self.own_changes = OwnChanges()
         self.private_commands = PrivateCommands()
         self.recorder = Recorder(self.model)
@@ -134,6 +136,7 @@ class ConsoleState:
             echo=echo,
             echo_ink=ink,
             steps=self.travel.timeline.steps,
+            kept_rows=self._kept_rows,
             step_key=held.step_key if held else None,
             has_snapshot_of_step=held is None or not held.is_older_step,
             key_values=self.model.used_keys.shown or snapshot.key_values,

@@ -9,7 +9,9 @@ from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.key_values import KeyValues
 from swarmtui.console.model.log_cache import LogCache
+from swarmtui.console.model.node_knowledge import SILENT_AFTER_S
 from swarmtui.console.model.output_buffer import OutputBuffer
+from swarmtui.console.step_rows.kept import KeptRows
 from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.stories.story import Story, StoryFrame
 from swarmtui.objects.events import Event
@@ -76,6 +78,7 @@ class View:
     echo: str = ""
     echo_ink: str = "echo"
     steps: StepHistory = attrs.field(factory=StepHistory)  # also those after the moment shown
+    kept_rows: KeptRows = attrs.field(factory=KeptRows)  # those of `steps`, from one frame to the next
     step_key: StepKey | None = None  # the step that the user has moved to
     has_snapshot_of_step: bool = True  # false at a step that is older than the timeline
     key_values: KeyValues | None = None  # all that is known of the chips' key, also from after the moment shown
@@ -89,7 +92,10 @@ class View:
         """The position of the step that is shown."""
         if self.step_key is not None:
             return self.steps.position_of(self.step_key)
-        return self.steps.last_position if self.held_at is None else self.steps.position_at(self.held_at)
+        newest = self.steps.last_position if self.held_at is None else self.steps.position_at(self.held_at)
+        # Each manager reports on its own connection, so an effect can arrive before its cause.
+        reporting = [node.name for node in self.snapshot.managers if node.condition.is_responding]
+        return self.steps.last_with_causes(self.now - SILENT_AFTER_S, newest, reporting)
 
     @property
     def is_at_step(self) -> bool:

@@ -7,6 +7,8 @@ from swarmtui.steps.words import Entries, count_votes, entry_at, name_entries, n
 
 _REQUESTS = (MessageKind.REQUEST_VOTE, MessageKind.APPEND, MessageKind.SNAPSHOT)
 _REPLIES = (MessageKind.VOTE_REPLY, MessageKind.PRE_VOTE_REPLY, MessageKind.APPEND_REPLY, MessageKind.SNAPSHOT_REPLY)
+_FROM_LEADER = (MessageKind.APPEND, MessageKind.SNAPSHOT)
+_CAMPAIGNING = (Role.PRE_CANDIDATE, Role.CANDIDATE)
 WAITS_FOR_DISK = " (the reply waits for the disk)"
 
 
@@ -44,6 +46,9 @@ class _Narration:
             yield self._commit()
         if self.after.members != self.before.members:
             yield self._members()
+        has_left_quietly = self.before.role == Role.LEADER != self.after.role and self.after.term == self.before.term
+        if has_left_quietly and self.step.cause not in (Cause.TIMEOUT, Cause.LEADER_LOST):
+            yield f"steps down: {self.step.why}" if self.step.why else "steps down"
 
     def _commit(self) -> str:
         after = self.after
@@ -170,6 +175,8 @@ class _Narration:
             yield f"adopts the newer term {after.term}{steps_down}"
             if message.kind in _REPLIES:
                 return
+        elif before.role in _CAMPAIGNING and after.role == Role.FOLLOWER and message.kind in _FROM_LEADER:
+            yield f"learns that {message.source} leads term {after.term}, so it becomes a follower"
         yield self._handling(message)
 
     def _handling(self, message: Message) -> str:
@@ -239,6 +246,8 @@ class _Narration:
             return f"has {count_votes(after)} with {reply.source}'s, so it becomes leader and appends a no-op entry"
         if after.role != Role.CANDIDATE:
             return f"gives up term {after.term}, because too many have refused for it to get a majority"
+        if reply.is_accepted and after.votes == self.before.votes:
+            return f"already has {reply.source}'s vote, which counts only once: {count_votes(after)} is not a majority"
         answer = "vote" if reply.is_accepted else "refusal"
         reason = f" ({reply.why})" if reply.why else ""
         return f"counts {reply.source}'s {answer}{reason}: {count_votes(after)} is not a majority"
@@ -249,6 +258,10 @@ class _Narration:
             return "ignores the reply, because its pre-vote is over"
         if after.role == Role.CANDIDATE:
             return f"knows that a majority would vote for it, so it starts term {after.term} and votes for itself"
+        if after.role == Role.FOLLOWER:
+            return f"learns that {reply.source} would not vote for it, so it gives up and is a follower again"
+        if reply.is_accepted and after.votes == self.before.votes:
+            return f"does not count {reply.source}'s answer again, so it still has {count_votes(after)}"
         if not reply.is_accepted:
             return f"learns that {reply.source} would not vote for it: {reply.why}"
         return f"learns that {reply.source} would vote for it, which makes {count_votes(after)}"

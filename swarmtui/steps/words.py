@@ -92,8 +92,11 @@ def name_entries(indexes: range, state: NodeState, entries: Entries) -> str:
     return f"{name_indexes(indexes)} ({', '.join(texts)})"
 
 
-def brief_text(entry: StepEntry) -> str:
+def brief_text(entry: StepEntry, *, names_key: bool = False) -> str:
+    """Return what an entry holds. A number always has its key, so that it does not look like an index."""
     text = entry.brief
+    if entry.key and entry.value and (names_key or entry.value[0].isdigit()):
+        text = f"{entry.key}={text}"
     return text if len(text) <= BRIEF_LETTERS_MAX else text[: BRIEF_LETTERS_MAX - 1] + "…"
 
 

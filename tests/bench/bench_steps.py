@@ -20,6 +20,7 @@ from msgspec.structs import replace
 
 from swarmtui.console.raft_screen.layout import draw_raft_screen
 from swarmtui.console.raft_screen.picture import RaftPicture
+from swarmtui.console.step_rows.kept import KeptRows
 from swarmtui.steps.history import StepHistory
 from tests.bench.comparison import add_beside_option, checkouts, print_medians
 from tests.bench.console_cost import HELP_TEXT, Terminal
@@ -104,9 +105,12 @@ def measure_drawing() -> dict[str, float]:
     figures = {}
     for size in HISTORY_SIZES:
         history = long_history(size)
+        kept_rows = KeptRows()
+        kept_rows.extend(history, "", size // 2)
         began = time.process_time()
         for position in range(size // 2, size // 2 + STEPS_DRAWN):
-            draw_raft_screen(RaftPicture(history, position, position - 1, current=position, folds=True), 160, 46)
+            picture = RaftPicture(history, position, position - 1, current=position, folds=True, kept_rows=kept_rows)
+            draw_raft_screen(picture, 160, 46)
         figures[f"drawing one of {size:,} steps (ms)"] = 1000 * (time.process_time() - began) / STEPS_DRAWN
     return figures
 

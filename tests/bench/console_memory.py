@@ -2,6 +2,8 @@
 
 python -m tests.bench.console_memory [minutes]
 
+With `--raft-screen`, it shows that screen instead, while a program writes up to 25 times a second to five managers.
+
 With `--lesson NAME`, it measures a lesson instead: the highest memory (PSS) of its console, cluster and tasks together,
 while a student turns its first pages.
 """
@@ -41,6 +43,19 @@ for order in itertools.count():
 command = ["sh", "-c", "echo no database; sleep 0.5; exit 1"]
 deploy = { restart_policy = { condition = "any", delay = "0s" } }
 """
+WRITING_FILE = """
+[cluster]
+managers = 5
+
+[services.writer]
+command = ["python", "-c", '''
+import itertools, time, swarmtui
+with swarmtui.connect() as cluster:
+    for count in itertools.count():
+        cluster.kv.put("count", str(count))
+        time.sleep(0.04)
+''']
+"""
 
 
 def total_pss_mb(processes: set[psutil.Process]) -> float:
@@ -74,6 +89,31 @@ def measure_lesson(name: str) -> None:
     print(f"{name}: {statistics.median(peaks):.0f} MB ({min(peaks):.0f} to {max(peaks):.0f})")
 
 
+def print_each_minute(terminal, minutes: int) -> None:
+    for minute in range(1, minutes + 1):
+        until = time.monotonic() + 60
+        while time.monotonic() < until:
+            terminal.discard()
+            time.sleep(0.05)
+        print(f"minute {minute:2}  {psutil.Process(terminal.pid).memory_info().rss / 1e6:4.0f} MB", flush=True)
+
+
+def measure_raft_screen(minutes: int) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        cluster = RealCluster(Path(folder))
+        try:
+            (cluster.directory / "cluster.toml").write_text(WRITING_FILE)
+            cluster.run("up", "-d")
+            with on_terminal(cluster, "console", 120, 40) as terminal:
+                terminal.type("", " leads")
+                terminal.type("0")
+                terminal.type("f", "commitIndex")
+                terminal.type("W", "red")
+                print_each_minute(terminal, minutes)
+        finally:
+            ended(cluster)
+
+
 def measure_busy_console(minutes: int) -> None:
     with tempfile.TemporaryDirectory() as folder:
         cluster = RealCluster(Path(folder))
@@ -83,14 +123,7 @@ def measure_busy_console(minutes: int) -> None:
             with on_terminal(cluster, "console", 160, 48) as terminal:
                 terminal.type("", "chatty")
                 terminal.type("4", "GET /orders/")
-                for minute in range(1, minutes + 1):
-                    until = time.monotonic() + 60
-                    while time.monotonic() < until:
-                        terminal.discard()
-                        time.sleep(0.05)
-                    print(
-                        f"minute {minute:2}  {psutil.Process(terminal.pid).memory_info().rss / 1e6:4.0f} MB", flush=True
-                    )
+                print_each_minute(terminal, minutes)
         finally:
             ended(cluster)
 
@@ -99,9 +132,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("minutes", type=int, nargs="?", default=30, help="for how long (30)")
     parser.add_argument("--lesson", metavar="NAME", help="the lesson to measure")
+    parser.add_argument("--raft-screen", action="store_true", help="measure the Raft screen under writes")
     options = parser.parse_args()
     if options.lesson:
         measure_lesson(options.lesson)
+    elif options.raft_screen:
+        measure_raft_screen(options.minutes)
     else:
         measure_busy_console(options.minutes)
 

@@ -127,11 +127,11 @@ def test_two_choices_that_arrive_together_close_a_menu_once():
     drive(Script(), user)
 
 
-def test_the_leaders_card_counts_only_the_votes_that_elected_it_as_in_the_console():
+def test_the_row_of_an_election_counts_its_votes_and_the_cards_do_not():
     async def user(app, pilot):
         await pilot.press(*["pagedown"] * 7)
-        assert screen_text(app).count("voted n5") == 2
-        assert screen_text(app).count("voted late") == 1
-        assert "won 3 of 5 votes" in screen_text(app)
+        assert "leads term 5, with 3 of 5 votes" in screen_text(app)
+        assert "voted late" not in screen_text(app)
+        assert "won 3" not in screen_text(app)
 
     drive(find_script("figure-8", Path()), user, size=(140, 36))

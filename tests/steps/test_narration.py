@@ -1,10 +1,13 @@
 """Each sentence gives the rule of Figure 2 that decided the step."""
 
+import re
+
 import pytest
 
 from swarmtui.steps.narration import narrate
+from swarmtui.steps.step import Role
 from swarmtui.steps.words import fields_of
-from tests.console.support.lab_steps import ELECTION, lab_history
+from tests.console.support.lab_steps import ELECTION, OVERWRITE, lab_history
 
 LONGER_LOG = f"{ELECTION}; write n1; deliver n1>n2; drop all; timeout n3"
 
@@ -44,3 +47,27 @@ def test_the_last_message_of_a_run_has_its_fields_and_its_reason(moves, fields, 
     step = history.steps[-1]
     assert fields in " ".join(fields_of(step.received))
     assert sentence in narrate(step, history.state_before(step), history.entries)
+
+
+SPLIT = "timeout n1; timeout n2; deliver n1>n3; deliver n1>n4; deliver n3>n1; deliver n4>n1; settle"
+TWICE = "timeout n1; deliver n1>n2; duplicate n2>n1; deliver n2>n1; deliver n2>n1; settle"
+WORDS_FOR_ROLE = {
+    Role.FOLLOWER: "becomes a follower|steps down|gives up",
+    Role.CANDIDATE: "starts term",
+    Role.LEADER: "becomes leader|leads term",
+}
+
+
+@pytest.mark.parametrize("moves", [SPLIT, TWICE, OVERWRITE, "timeout n1; timeout n2; timeout n3; settle"])
+def test_a_sentence_names_each_change_of_role_and_counts_only_a_new_vote(moves):
+    history = lab_history(moves)
+    for step in history.steps:
+        before = history.state_before(step) if step.state else None
+        if before is None:
+            continue
+        sentence = narrate(step, before, history.entries)
+        if step.state.role != before.role:
+            assert re.search(WORDS_FOR_ROLE[step.state.role], sentence)
+        if step.state.role == before.role == Role.CANDIDATE:
+            has_new_vote = len(step.state.votes) > len(before.votes)
+            assert bool(re.search(r"counts n\d's vote", sentence)) == has_new_vote

@@ -37,6 +37,7 @@ GENERATORS = {
     "console/test_arrangement.py": ("test_a_cluster_of_up_to_100_nodes_is_drawn_at_any_size",),
     "console/keys/test_input_bursts.py": ("test_the_console_still_responds_after_bursts_of_random_input",),
     "console/model/test_simulated_history.py": ("test_the_history_of_thousands_of_simulated_runs_is_true",),
+    "console/raft_screen/test_live_frames.py": ("test_the_frames_of_many_runs_are_true",),
     "console/raft_screen/test_truth.py": ("test_the_steps_of_many_runs_are_true",),
     "console/stories/test_truth.py": (
         "test_the_keys_play_no_older_story_in_many_runs",

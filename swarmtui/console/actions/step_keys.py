@@ -18,6 +18,7 @@ class StepKeys:
             "message": self.to_message,
             "landmark": self.to_landmark,
             "end": self.to_end,
+            "show": self._show,
             "node": self.select_next_node,
         }
 
@@ -25,7 +26,19 @@ class StepKeys:
         self._move(direction, lambda step: True, "step")
 
     def to_message(self, direction: int) -> None:
-        self._move(direction, lambda step: step.received is not None, "message")
+        """Go to a message that has a row. From a routine step, or if there is no such message, go to any."""
+        self._state.drain_buffer()
+        view = self._context.view()
+        position = view.step_position
+        view.kept_rows.extend(view.steps, view.key_values.key if view.key_values else "", view.steps.last_position)
+        kept = view.kept_rows.positions()
+        messages = [other for other in kept if other >= 0 and view.steps.steps[other].received is not None]
+        start = position if view.step_key is not None else position - direction
+        ahead = [other for other in messages if (other - start) * direction > 0]
+        if ahead and (view.step_key is None or position in kept):
+            self._show(min(ahead) if direction > 0 else max(ahead))
+        else:
+            self._move(direction, lambda step: step.received is not None, "message")
 
     def to_landmark(self, direction: int) -> None:
         history = self._state.travel.timeline.steps

@@ -1,12 +1,14 @@
 """Draws replicated logs as the Raft paper does: a row per node, a box per entry and a colour per term.
 
 A committed entry is a filled `[3]` and an uncommitted one a hollow `(3)`, so that the two differ without colours too.
+An entry of the key that the user follows also has its value, on that value's colour: `[3 red]`.
 """
 
 import enum
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 import attrs
+from rich.cells import cell_len
 
 from swarmtui.console.drawing.ink import CHANGED, Line, Pen, Span, last_digits, line_width, term_ink
 
@@ -42,6 +44,8 @@ class Box:
     is_changed: bool = False
     is_pale: bool = False
     is_own: bool = False  # the user's own change is filled even where the rows touch
+    value: str = ""
+    value_colour: str = ""
 
 
 @attrs.frozen
@@ -80,10 +84,10 @@ def _highest_term(boxes: Sequence[Box]) -> str:
     return last_digits(max([1, *(box.term for box in boxes)]), TERM_DIGITS_MAX)
 
 
-def box_width(highest_term: int) -> int:
+def box_width(highest_term: int, value: str = "") -> int:
     """Return the width of a box in cells, including the space before it."""
     digits = min(TERM_DIGITS_MAX, len(str(highest_term)))
-    return len(" ") + BRACKET_CELLS + digits
+    return len(" ") + BRACKET_CELLS + digits + (cell_len(f" {value}") if value else 0)
 
 
 def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spaced: bool = False) -> list[Line]:
@@ -91,14 +95,20 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
 
     `indexes` must be ascending. `…` is drawn where indexes are skipped.
     """
-    cell_width = box_width(max((box.term for row in rows for box in row.boxes), default=0))
+    highest_term = max((box.term for row in rows for box in row.boxes), default=0)
+    cell_width = box_width(highest_term)
+    widths = [
+        max((box_width(highest_term, row.boxes[position].value) for row in rows), default=cell_width)
+        for position in range(len(indexes))
+    ]
     label_width = max([len("index"), *(line_width(row.label) for row in rows)])
     skips = [position > 0 and index > indexes[position - 1] + 1 for position, index in enumerate(indexes)]
     own = next((index for row in rows for index, box in zip(indexes, row.boxes, strict=True) if box.is_own), None)
-    lines = [_index_row(Pen(width).write_padded("index", label_width, "quiet"), indexes, skips, cell_width, own)]
+    heading = Pen(width).write_padded("index", label_width, "quiet")
+    lines = [_index_row(heading, dict(zip(indexes, widths, strict=True)), skips, cell_width, own)]
     for row in rows:
         pen = Pen(width).write_spans(row.label).move_to(label_width)
-        for box, skip in zip(row.boxes, skips, strict=True):
+        for box, skip, column_width in zip(row.boxes, skips, widths, strict=True):
             if skip:
                 pen.write(ELISION[::-1], "quiet")
             if box.is_changed:
@@ -106,11 +116,21 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
             else:
                 pen.skip()
             is_solid = box.is_own or (spaced and not box.is_pale)
-            pen.write(*box_span(box, cell_width - 1, is_faded=row.is_faded, is_solid=is_solid))
+            spans = _with_value(box, box_span(box, cell_width - 1, is_faded=row.is_faded, is_solid=is_solid))
+            spare = column_width - 1 - line_width(spans)
+            pen.skip(spare // 2).write_spans(spans).skip(spare - spare // 2)
         if spaced and len(lines) > 1:
             lines.append((("╳" * pen.column, "error"),) if row.is_behind_wall else ())
         lines.append(pen.skip(2).write_spans(row.note).line())
     return lines
+
+
+def _with_value(box: Box, plain: Span) -> Line:
+    if not box.value:
+        return (plain,)
+    text, ink = plain
+    value_ink = f"value-{box.value_colour}-fill" if box.value_colour else ink
+    return (f"{text[:-1]} ", ink), (box.value, value_ink), (text[-1], ink)
 
 
 def index_width(indexes: Iterable[int]) -> int:
@@ -126,13 +146,15 @@ def index_width(indexes: Iterable[int]) -> int:
 
 
 def _index_row(
-    pen: Pen, indexes: Sequence[int], has_elision_before: Sequence[bool], cell_width: int, own: int | None
+    pen: Pen, widths: Mapping[int, int], has_elision_before: Sequence[bool], cell_width: int, own: int | None
 ) -> Line:
     """Draw the indexes. If they are wider than a box, label only some boxes.
 
     The labelled boxes are counted from the end of each run, so that the labels keep their places as the log grows.
-    The user's `own` entry always has a label, so its run is counted from there.
+    The user's `own` entry always has a label, so its run is counted from there. So has an entry with a value.
     """
+    indexes = list(widths)
+    always_labelled = [index for index in indexes if index == own or widths[index] > cell_width]
     digits = index_width(indexes)
     label_interval = digits // cell_width + 1
     shown = set(indexes)
@@ -144,12 +166,13 @@ def _index_row(
         if skip:
             column += len(ELISION)
         columns[index] = column
-        column += cell_width
+        column += widths[index]
     for index, column in columns.items():
-        label = last_digits(index, digits).center(cell_width - 1)
+        label = last_digits(index, digits).center(widths[index] - 1)
         anchor = own if own is not None and run_end_of[own] == run_end_of[index] else run_end_of[index]
-        hides_own = own is not None and index < own and column + len(label) >= columns[own]
-        if (anchor - index) % label_interval == 0 and pen.column <= column and not hides_own:
+        hides_other = any(index < other and column + len(label) >= columns[other] for other in always_labelled)
+        is_due = (anchor - index) % label_interval == 0 or index in always_labelled
+        if is_due and pen.column <= column and not hides_other:
             pen.move_to(column + 1).write(label, "quiet")
     return pen.line()
 

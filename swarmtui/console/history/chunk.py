@@ -8,6 +8,7 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation, RecordsSeen
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.objects.events import Event
+from swarmtui.objects.events.data import Truncation
 
 RECORD_BYTES = 2_000  # the approximate memory size of a task record
 
@@ -40,7 +41,10 @@ class Chunk:
 
     def index_event(self, moment: float, event: Event) -> None:
         self._moments.append(moment)
-        self._texts.append(f"{event.node}\n{event.kind}\n{event.text}")
+        text = f"{event.node}\n{event.kind}\n{event.text}"
+        if Truncation.from_event(event):
+            text += "\ndiscards discarded overwritten"  # as the Raft screen and the explanations call it
+        self._texts.append(text)
 
     def compress(self) -> None:
         self._compressed = Packed(self._items), Packed(self._texts)

@@ -1,6 +1,6 @@
 """Writes observations to a recording and reads them back.
 
-Recordings get shared, so they never contain task output, and records are redacted as for a read-only observer.
+Recordings get shared, so they never contain task output, and their records have hidden values.
 """
 
 from collections import deque
@@ -27,12 +27,11 @@ from swarmtui.console.model.observations import (
     StepsSeen,
 )
 from swarmtui.console.model.swarm_assessment import SWARM_PROFILE
+from swarmtui.console.share.hidden_values import HiddenValues
 from swarmtui.objects.encoding.codec import converter
 from swarmtui.objects.events import Event
 from swarmtui.steps.step import StepBatch
-from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.node_calls import RecordsChanged
-from swarmtui.wire.rights import redact
 
 RECORDED = {cls.__name__: cls for cls in (Event, *get_args(Observation))}
 converter.register_unstructure_hook(StepBatch, msgspec.to_builtins)
@@ -52,6 +51,7 @@ class Recorder:
     def __init__(self, model: Model) -> None:
         self.events = 0  # the number of events recorded
         self._model = model
+        self._hidden_values = HiddenValues()
         self._writer: RecordingWriter | None = None
         self._latest: dict[tuple[type, str], TimedObservation] = {}
         self._earlier_steps: deque[StepsSeen] = deque(maxlen=OPENING_BATCHES)
@@ -102,7 +102,7 @@ class Recorder:
             case RecordsSeen(node, change):
                 # A Docker swarm's records are already redacted. Redacting again would lose the tags that show changes.
                 if self._model.capabilities.is_local:
-                    change = redact(PeerRole.OBSERVER, change)
+                    change = self._hidden_values.hide(change)
                 for part in _split_change(change):
                     self._writer.add(now, RecordsSeen(node, part))
                 return

@@ -26,7 +26,6 @@ PARTITION_SEPARATOR = "/"
 LAST_REPLICAS_LISTED_MAX = 4  # services named in a question, so that the dialog fits on the screen
 ROLES_WITHOUT_TIMER = {
     NodeCondition.LEADER: "leader",
-    NodeCondition.DOUBTED: "leader",
     NodeCondition.LEARNER: "learner",
     NodeCondition.WORKER: "worker",
 }
@@ -208,6 +207,8 @@ def _node_invocation(action: str, node: NodeRow, argument: str, hint: KeyHints) 
 def _why_timer_cannot_expire(node: NodeRow, hint: KeyHints) -> str:
     """Return why `timeout` does not apply to the node, or "" if it does."""
     condition = node.condition
+    if condition is NodeCondition.DOUBTED or (condition is NodeCondition.LEADER and node.cut_off):
+        return f"{node.name} has no election timer yet: it leads until it has missed its majority for a whole timeout"
     role = ROLES_WITHOUT_TIMER.get(condition) if node.is_manager else "worker"
     if role:
         return f"{node.name} is a {role}, so it has no election timer: select a follower"

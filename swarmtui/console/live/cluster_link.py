@@ -26,6 +26,7 @@ from swarmtui.client.errors import ClientError, NoCluster, NotReached
 from swarmtui.client.journals import FetchedJournal, fetch_journals
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.console.backend import EXIT_UNAVAILABLE, Sink
+from swarmtui.console.keys.next_colour import COLOUR_KEY
 from swarmtui.console.live.log_requests import LogRequests
 from swarmtui.console.live.output_streams import OutputStreams
 from swarmtui.console.live.records_follower import RecordsFollower
@@ -44,6 +45,7 @@ from swarmtui.console.model.observations import (
     Observation,
     RecordsSeen,
 )
+from swarmtui.console.share.hidden_values import HiddenValues
 from swarmtui.explain.event_fields import event_subtype
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import console_command_names, run_captured
@@ -54,8 +56,6 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.host_calls import ConnectionCounts, HostReport, WatchConnections
 from swarmtui.wire.node_calls import GetStatus, Mark, NodeReport, Observe
-from swarmtui.wire.rights import redact
-from swarmtui.wire.roles import PeerRole
 from swarmtui.wire.rpc import CallFailed
 
 RETRY_S = 0.2
@@ -90,6 +90,7 @@ class ClusterLink:
         self._directory = directory
         self._role = role
         self._is_shared = is_shared
+        self._hidden_values = HiddenValues()
         self._starting = starting  # None once the cluster has started
         self._afterwards = afterwards
         self._trio = TrioHost(self._on_trio_exit)
@@ -186,7 +187,7 @@ class ClusterLink:
 
     def _emit(self, observation: Observation) -> None:
         if self._is_shared and isinstance(observation, RecordsSeen):
-            observation = RecordsSeen(observation.node, redact(PeerRole.OBSERVER, observation.change))
+            observation = RecordsSeen(observation.node, self._hidden_values.hide(observation.change))
         if self._sink is not None:
             self._sink(observation)
 
@@ -208,6 +209,7 @@ class ClusterLink:
             self._outputs = OutputStreams(cluster, self._emit, nursery, hides_credentials=self._is_shared)
             self._steps = StepFollower(cluster, self._emit, nursery)
             nursery.start_soon(self._follow_nodes, cluster, nursery)
+            nursery.start_soon(self._values.follow_if_set, COLOUR_KEY)
             nursery.start_soon(self._records_follower.run, cluster)
             nursery.start_soon(self._follow_host, cluster)
             nursery.start_soon(self._poll_host, cluster)

@@ -1,6 +1,6 @@
 """Reads each manager's own value of the key that the user used last.
 
-A manager is read again only after it has applied more entries, and none is read before a key is used.
+A manager is read again only after it has applied more entries.
 """
 
 import hmac
@@ -12,7 +12,7 @@ from swarmtui.client.cluster import Cluster
 from swarmtui.client.errors import ClientError
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.key_values import KeyUsed, ValuePeriod, ValueSeen, unset_at
-from swarmtui.console.model.value_colours import Value
+from swarmtui.console.model.value_colours import COLOUR_OF_NAME, Value
 from swarmtui.objects.line_text import describe_value
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import Consistency, GetKey, Mark, Records
@@ -32,6 +32,7 @@ class ValueFollower:
         self._sink = sink
         self._nursery = nursery
         self._key = ""
+        self._has_followed = False
         self._readers: dict[str, trio.CancelScope] = {}
         self._applied: dict[str, int] = {}  # the index that each manager last reported
         self._has_applied_more: dict[str, trio.Event] = {}
@@ -40,6 +41,7 @@ class ValueFollower:
     async def follow(self, key: str) -> None:
         """Follow this key from now on, or none for "". Wait briefly for its values, which a write may replace."""
         self._key = key
+        self._has_followed = True
         self._sink(KeyUsed(key))
         for reader in self._readers.values():
             reader.cancel()
@@ -50,6 +52,18 @@ class ValueFollower:
         with trio.move_on_after(FIRST_READ_WAIT_S):
             for first_read in first_reads:
                 await first_read.wait()
+
+    async def follow_if_set(self, key: str) -> None:
+        """Follow a key if it holds a colour, as after W in an earlier console, unless the user has chosen one."""
+
+        async def follow_if_held_by(node: str) -> None:
+            period = await self._read(node, key)
+            if period is not None and period.value.text in COLOUR_OF_NAME and not self._has_followed:
+                await self.follow(key)
+
+        async with trio.open_nursery() as nursery:
+            for node in self._cluster.manifest.managers:
+                nursery.start_soon(follow_if_held_by, node.name)
 
     def on_mark(self, node: str, mark: Mark) -> None:
         if not mark.raft_role:  # a worker, which may be promoted later

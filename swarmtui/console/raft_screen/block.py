@@ -7,8 +7,14 @@ import attrs
 from swarmtui.console.drawing.frame import framed
 from swarmtui.console.drawing.ink import Line, Pen, Span
 
-Target = str | int
-"""What a click selects: a node by its name, or a message in flight by its serial number."""
+
+@attrs.frozen
+class StepTarget:
+    position: int
+
+
+Target = str | int | StepTarget
+"""What a click selects: a node by its name, a message in flight by its serial number, or a past step."""
 
 
 @attrs.define

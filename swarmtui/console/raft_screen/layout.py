@@ -1,4 +1,4 @@
-"""Arranges the Raft screen. A small window has the logs above the messages, and a large one has them side by side."""
+"""Arranges the Raft screen. The logs are above the messages, and a large window also has cards and variables."""
 
 from collections.abc import Sequence
 
@@ -7,10 +7,10 @@ from swarmtui.console.drawing.ink import Line, Span, one_line
 from swarmtui.console.raft_screen.block import Block
 from swarmtui.console.raft_screen.cards import do_cards_fit, draw_cards
 from swarmtui.console.raft_screen.details import details_title, draw_details
-from swarmtui.console.raft_screen.logs import describe_entries, draw_logs, legend
-from swarmtui.console.raft_screen.messages import draw_messages, lane_names, place_lanes
+from swarmtui.console.raft_screen.logs import draw_logs, legend
+from swarmtui.console.raft_screen.messages import draw_messages, lane_names
 from swarmtui.console.raft_screen.picture import Manager, RaftPicture
-from swarmtui.console.raft_screen.variables import draw_variables
+from swarmtui.console.raft_screen.variables import draw_variables, variables_width
 
 WIDE = 116
 CARD_ROWS = 6
@@ -18,19 +18,15 @@ TABLE_EDGES = 3  # a frame and a heading
 EDGE_ROWS = TABLE_EDGES + 1  # with the row between the logs and the messages
 MESSAGE_ROWS_MIN = 5  # the fields fold away before the messages have fewer
 ROOMY_MESSAGE_ROWS = 8
-LEFT_WIDTH_MIN = 61
-LEFT_WIDTH_MAX = 78
-LEFT_SHARE = 0.42
 
 
 def draw_raft_screen(picture: RaftPicture, width: int, height: int, footer: Sequence[Span] = ()) -> Block:
     """Return exactly `height` lines. The `footer` goes into the bottom edge."""
     details_rows = _details_rows(picture, width)
-    side_by_side_rows = 2 * (len(picture.names) + TABLE_EDGES)
-    is_large = width >= WIDE and height >= CARD_ROWS + side_by_side_rows + details_rows + FRAME_CELLS
-    if is_large and do_cards_fit(picture, width):
-        return _side_by_side(picture, width, height, details_rows, footer)
-    block = _stacked(picture, width, height, details_rows, footer)
+    message_rows = height - CARD_ROWS - len(picture.names) - TABLE_EDGES - FRAME_CELLS - details_rows - 1
+    if width >= WIDE and message_rows >= ROOMY_MESSAGE_ROWS and do_cards_fit(picture, width):
+        return _large(picture, width, height, details_rows, footer)
+    block = _small(picture, width, height, details_rows, footer)
     del block.lines[height:]
     return block
 
@@ -56,7 +52,7 @@ def _messages_footer(picture: RaftPicture) -> list[Span]:
     return [(f" ╌╌▷ {count} in flight ", "strong") if count else (" none in flight ", "quiet")]
 
 
-def _stacked(picture: RaftPicture, width: int, height: int, details_rows: int, footer: Sequence[Span]) -> Block:
+def _small(picture: RaftPicture, width: int, height: int, details_rows: int, footer: Sequence[Span]) -> Block:
     inner = width - FRAME_CELLS
     free = height - EDGE_ROWS
     managers = _managers_that_fit(picture, max(1, free - min(free // 2, MESSAGE_ROWS_MIN + details_rows + 1)), free)
@@ -66,17 +62,24 @@ def _stacked(picture: RaftPicture, width: int, height: int, details_rows: int, f
     details_rows = max(0, min(details_rows, free - MESSAGE_ROWS_MIN - 1))
     message_rows = max(0, free - (details_rows + 1 if details_rows else 0))
     title = "Logs" if len(managers) == len(picture.names) else f"Logs of {len(managers)} of {len(picture.names)}"
-    lanes = place_lanes(picture.names, inner)
-    logs = draw_logs(picture, managers, inner, is_brief=False, spaced=False)
-    messages = draw_messages(picture, lanes, inner, message_rows)
-    top, bottom = framed([], width, FRAME_CELLS, [(f" {title} ", "title")], _logs_title(picture), footer=footer)
+    logs = draw_logs(picture, managers, inner, is_brief=False)
+    top, _ = framed([], width, FRAME_CELLS, [(f" {title} ", "title")], _logs_title(picture))
     block = Block(width, [top]).append_below(_between_sides(logs, width))
+    return block.append_below(_messages_and_details(picture, width, message_rows, details_rows, footer, "├┤"))
+
+
+def _messages_and_details(
+    picture: RaftPicture, width: int, message_rows: int, details_rows: int, footer: Sequence[Span], corners: str
+) -> Block:
+    inner = width - FRAME_CELLS
+    lanes, messages = draw_messages(picture, inner, message_rows)
     names = (*lane_names(lanes, ("─", "frame")), ("─", "frame"), (" Messages ", "title"))
-    block.add(_divider(names, _messages_footer(picture), width, indent=False))
+    block = Block(width).add(_divider(names, _messages_footer(picture), width, corners, indent=False))
     block.append_below(_between_sides(messages, width))
     if details_rows:
-        block.add(_divider(details_title(picture), (), width))
+        block.add(_divider(details_title(picture), (), width, "├┤"))
         block.append_below(_between_sides(Block(inner, draw_details(picture, inner, details_rows)), width))
+    _, bottom = framed([], width, FRAME_CELLS, footer=footer)
     return block.add(bottom)
 
 
@@ -98,36 +101,18 @@ def _between_sides(block: Block, width: int) -> Block:
     return Block(width, [(side, *padded(line, block.width), side) for line in block.lines], block.targets)
 
 
-def _divider(title: Sequence[Span], detail: Sequence[Span], width: int, *, indent: bool = True) -> Line:
+def _divider(title: Sequence[Span], detail: Sequence[Span], width: int, corners: str, *, indent: bool = True) -> Line:
     edge = titled_edge(title, detail, width - FRAME_CELLS, "─", "frame", indent=indent)
-    return ("├", "frame"), *edge, ("┤", "frame")
+    return (corners[0], "frame"), *edge, (corners[1], "frame")
 
 
-def _side_by_side(picture: RaftPicture, width: int, height: int, details_rows: int, footer: Sequence[Span]) -> Block:
-    cards = draw_cards(picture, width)
-    details = Block(width)
-    if details_rows:
-        lines = draw_details(picture, width - FRAME_CELLS, details_rows)
-        details = Block(width, framed(lines, width, details_rows + FRAME_CELLS, details_title(picture), footer=footer))
-    height -= cards.height + details.height
-    left_width = min(max(LEFT_WIDTH_MIN, int(width * LEFT_SHARE)), LEFT_WIDTH_MAX)
-    variables = draw_variables(picture, left_width)
-    left = _tall_logs(picture, left_width, height - variables.height).append_below(variables)
-    right_width = width - left_width
-    inner = right_width - FRAME_CELLS
-    lanes = place_lanes(picture.names, inner)
-    messages = Block(right_width).add(lane_names(lanes, (" ", "")))
-    messages.append_below(draw_messages(picture, lanes, inner, height - TABLE_EDGES))
-    right = messages.in_frame(height, "Messages", _messages_footer(picture))
-    return cards.append_below(left.joined_with(right), details)
-
-
-def _tall_logs(picture: RaftPicture, width: int, height: int) -> Block:
-    inner = width - FRAME_CELLS
-    count = len(picture.names)
-    is_spaced = height - TABLE_EDGES >= 2 * count + 2
-    logs = draw_logs(picture, picture.managers, inner, is_brief=True, spaced=is_spaced)
-    logs.width = width
-    logs.lines += [(), *describe_entries(picture, inner, height - FRAME_CELLS - logs.height - 1)]
+def _large(picture: RaftPicture, width: int, height: int, details_rows: int, footer: Sequence[Span]) -> Block:
+    variables = draw_variables(picture, variables_width(width // 2))
+    logs_width = width - variables.width
+    logs = draw_logs(picture, picture.managers, logs_width - FRAME_CELLS, is_brief=True)
+    logs.width = logs_width
     trouble = _logs_title(picture) if picture.deadlock or picture.notice else []
-    return logs.in_frame(height, "Logs", trouble, legend(picture))
+    tables = variables.joined_with(logs.in_frame(variables.height, "Logs", trouble, legend(picture)))
+    block = draw_cards(picture, width).append_below(tables)
+    message_rows = height - block.height - FRAME_CELLS - (details_rows + 1 if details_rows else 0)
+    return block.append_below(_messages_and_details(picture, width, message_rows, details_rows, footer, "╭╮"))

@@ -8,14 +8,18 @@ import attrs
 from swarmtui.console.drawing.ink import PLAIN, Line, Pen, Span, merge_spans, one_line, term_ink
 from swarmtui.console.drawing.sequence_diagram import Lifelines, marked_cells
 from swarmtui.console.model.exchange import Delivery, Exchange
-from swarmtui.console.raft_screen.block import Block
+from swarmtui.console.raft_screen.block import Block, StepTarget
 from swarmtui.console.raft_screen.picture import RaftPicture
-from swarmtui.console.raft_screen.rows.of_picture import flight_rows, past_rows
-from swarmtui.console.raft_screen.rows.row import Row, RowKind
+from swarmtui.console.raft_screen.picture_rows import flight_rows, past_rows
+from swarmtui.console.raft_screen.summary import last_action
+from swarmtui.console.step_rows.row import Row, RowKind
 from swarmtui.steps.words import brief_text
+from swarmtui.util.natural_order import natural_sort_key
 
 MARGIN = 2  # for the mark of the selected row
-TEXT_WIDTH_MIN = 46  # what the lanes leave for a row's text, unless they are at their narrowest
+# What the lanes leave for a row's text, unless they are at their narrowest.
+TEXT_WIDTH_MIN = len("AppendEntries reply ×4: success, has 12345, in flight")
+ROWS_WITH_ACTION_MIN = 5
 TEXT_OFFSET = 3
 LANE_WIDTHS = range(2, 13)
 LARGE_HEADS = str.maketrans("▸◂▹◃", "▶◀▷◁")  # for an audience at the back of a room
@@ -54,23 +58,24 @@ def lane_names(lanes: Lifelines, fill: Span) -> Line:
     return pen.line()
 
 
-def draw_messages(picture: RaftPicture, lanes: Lifelines, width: int, height: int) -> Block:
+def draw_messages(picture: RaftPicture, width: int, height: int) -> tuple[Lifelines, Block]:
     """Draw the newest rows that fit, and below them the messages in flight. The selected row is always among them."""
-    past = past_rows(picture)
+    past = past_rows(picture, height - picture.expects_flights)
     flying = _flights_that_fit(flight_rows(picture), picture, height - min(len(past), max(1, height // 3)))
     selected = next((row for row in flying if picture.selected_flight and row.serial == picture.selected_flight), None)
     if selected is None and picture.current is not None:
         selected = next((row for row in past if picture.current in row.positions), None)
     room = height - max(len(flying), 1 if picture.expects_flights else 0)
-    first = max(0, len(past) - room)
-    if selected in past:
-        first = min(first, past.index(selected))
+    shown = _past_that_fits(past, selected, room, keeps_action=picture.is_live)
+    lanes = place_lanes(_names_with_lanes(picture, shown), width)
     block = Block(width)
-    for row in past[first : first + room]:
+    for row in shown:
         is_earlier = (
             picture.marks_from < picture.position and not picture.folds and row.positions[-1] <= picture.marks_from
         )
-        block.add(_draw_row(row, picture, lanes, width, is_selected=row is selected, is_dim=is_earlier))
+        line = _draw_row(row, picture, lanes, width, is_selected=row is selected, is_dim=is_earlier)
+        has_step = picture.folds and row.positions[-1] >= 0
+        block.add(line, StepTarget(row.positions[-1]) if has_step else "")
     for row in flying:
         block.add(_draw_row(row, picture, lanes, width, is_selected=row is selected), row.serial)
     if not block.lines and picture.empty_text:
@@ -79,7 +84,27 @@ def draw_messages(picture: RaftPicture, lanes: Lifelines, width: int, height: in
     empty = Pen(width).skip(MARGIN).write_spans(attrs.evolve(lanes, silent=down).line()).line()
     while block.height < height:
         block.add(empty)
-    return block
+    return lanes, block
+
+
+def _past_that_fits(rows: list[Row], selected: Row | None, room: int, *, keeps_action: bool) -> list[Row]:
+    """With `keeps_action`, the user's last action stays at the top, and a row counts those that are left out."""
+    first = max(0, len(rows) - room)
+    if selected in rows:
+        first = min(first, rows.index(selected))
+    action = last_action(rows) if keeps_action and room >= ROWS_WITH_ACTION_MIN else None
+    if action is None or action >= first:
+        return rows[first : first + room]
+    left_out = rows[action + 1 : first + 2]
+    count = Row(RowKind.FOLDED, f"{len(left_out)} more rows", positions=left_out[-1].positions, down=left_out[-1].down)
+    return [rows[action], count, *rows[first + 2 :]]
+
+
+def _names_with_lanes(picture: RaftPicture, rows: Sequence[Row]) -> list[str]:
+    """A former manager keeps its line for as long as its rows are shown."""
+    names = {name for row in rows for arrow in row.arrows for name in (arrow.source, arrow.target)}
+    names.update(name for row in rows for name in row.nodes)
+    return sorted({*picture.names, *(names & picture.states.keys())}, key=natural_sort_key)
 
 
 def _flights_that_fit(rows: Sequence[Row], picture: RaftPicture, room: int) -> Sequence[Row]:
@@ -101,12 +126,12 @@ def _draw_row(
     for entry in row.entries:
         colour = picture.value_colours.get(entry.value) if entry.key == picture.key else None
         is_of_other_key = bool(entry.key and picture.key) and entry.key != picture.key
-        text = one_line(f"{entry.key}={brief_text(entry)}" if is_of_other_key else brief_text(entry))
+        text = one_line(brief_text(entry, names_key=is_of_other_key))
         pen.skip().write(*((f" {text} ", f"value-{colour}-fill") if colour else (text, text_ink)))
     if row.detail:
         pen.write(" " if row.entries else ": ", text_ink)
         pen.write(one_line(row.detail), "quiet" if is_dim else _detail_ink(row))
-    if row.rounds > 1 and row.kind is not RowKind.GAP:
+    if row.rounds > 1 and row.kind not in (RowKind.GAP, RowKind.FOLDED):
         pen.write(f", {row.rounds} times", "quiet")
     return pen.line()
 

@@ -7,19 +7,25 @@ import attrs
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.drawing.value_chip import Chip, make_chips
 from swarmtui.console.model.key_values import KeyValues
-from swarmtui.console.model.value_colours import Value, assign_colours
+from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.value_colours import UNSET, Value, assign_colours
 from swarmtui.console.raft_screen.logs import CHIP_WIDTH
 from swarmtui.console.raft_screen.picture import Flight, RaftPicture
+from swarmtui.console.raft_screen.picture_rows import past_rows
+from swarmtui.console.raft_screen.summary import summarize
 from swarmtui.console.view import View
 from swarmtui.objects.states import Availability
-from swarmtui.steps.history import StepHistory
+from swarmtui.steps.history import WRITES_KEPT, StepHistory
 from swarmtui.steps.narration import narrate
+from swarmtui.steps.outdated import outdated_nodes
 from swarmtui.steps.passages import Passage
 from swarmtui.steps.step import Message, NodeState, Step
 from swarmtui.steps.words import entry_at
 
 OVERDUE_S = 1.0  # a message that no receiver has reported this long after its delay is no longer in flight
 VISIBLE_DELAY_S = 0.05
+FRESH_S = 2.0  # for how long the live screen describes a step
+POWER_SETTLED_S = 2.0  # the snapshot may show a fault or its end this much earlier or later than its step
 FLIGHT_STEPS_MAX = 600  # how far back to look for messages in flight
 ENTRIES_READ_MAX = 200  # how far back to look for a key's value
 NO_STEPS = "No manager has reported steps for this time. e explains what happened."
@@ -39,20 +45,50 @@ def picture_of(view: View, selected_node: str, find_topic: FindPassage | None = 
         selected_node=selected_node,
         current=position if is_paused and position >= 0 else None,
         folds=True,
+        kept_rows=view.kept_rows,
+        former_manager=selected_node,
         empty_text=NO_STEPS,
         default_names=tuple(node.name for node in view.snapshot.managers),
         notice=_failing_service(view),
     )
     if find_topic is not None and not is_paused:
         picture = _with_topic(picture, find_topic(history, position))
-    described = picture.current if picture.current is not None else position
-    if described >= 0 and picture.states:
-        step = history.steps[described]
-        sentence = narrate(step, history.state_before(step), history.entries)
-        picture = attrs.evolve(picture, message=step.received or next(iter(step.sent), None), sentence=sentence)
+    picture = attrs.evolve(picture, absences=_absences(view, position), outdated=outdated_nodes(picture.states))
     if not picture.states:
         return attrs.evolve(picture, position=-1, marks_from=-1, current=None)
-    return _with_values(_with_flights(_with_snapshot(picture, view), view), view)
+    return _with_sentence(_with_values(_with_flights(_with_snapshot(picture, view), view), view), view.now)
+
+
+def _absences(view: View, position: int) -> dict[str, NodeCondition | None]:
+    """Take from the snapshot which managers answer, as the header does. Around a fault, its step is more exact."""
+    if not view.has_snapshot_of_step:
+        return {}
+    step = view.steps.steps[position] if view.step_key is not None and position >= 0 else None
+    moment = view.now if step is None else step.time
+    absences = {}
+    for node in view.snapshot.managers:
+        takes_step = step is not None and step.node == node.name
+        if not (takes_step or view.steps.has_power_change_near(node.name, moment, POWER_SETTLED_S)):
+            absences[node.name] = None if node.condition.is_responding else node.condition
+    return absences
+
+
+def _with_sentence(picture: RaftPicture, now: float) -> RaftPicture:
+    """Describe the selected step. While live, describe a fresh step that is not folded, or the user's last action."""
+    history = picture.history
+    step = history.steps[picture.position if picture.current is None else picture.current]
+    if picture.is_live and picture.rows_from <= picture.position:
+        summary = summarize(past_rows(picture))
+        kept = (
+            kept.step for kept in reversed(picture.kept_rows.steps_until(picture.position)) if not kept.is_repetition
+        )
+        latest = next(kept, None)
+        if latest is not None and now - latest.time < FRESH_S:
+            step = latest
+        elif summary:
+            return attrs.evolve(picture, sentence=summary)
+    sentence = narrate(step, history.state_before(step), history.entries)
+    return attrs.evolve(picture, message=step.received or next(iter(step.sent), None), sentence=sentence)
 
 
 def _with_topic(picture: RaftPicture, topic: Passage | None) -> RaftPicture:
@@ -96,13 +132,17 @@ def _with_flights(picture: RaftPicture, view: View) -> RaftPicture:
     shown = history.steps[picture.position]
     is_exact = view.step_key is not None
     now = shown.time if is_exact else view.now
+    # At full speed, a live screen would show a message only for one frame, in which all rows jump.
+    shows_quick_ones = is_exact or view.snapshot.is_in_slow_motion
     flights = []
     overdue = set()
+    unreported = {manager.name for manager in picture.managers if manager.is_in_gap or manager.state is None}
     for step, message in _sent_messages(picture):
         arrival = history.arrival_of(message)
         if arrival is None and now - step.time > message.delay_s + OVERDUE_S:
-            overdue.add(message.key)
-        elif arrival is None or arrival > shown.key:
+            if message.target not in unreported:
+                overdue.add(message.key)
+        elif (arrival is None or arrival > shown.key) and (shows_quick_ones or message.delay_s >= VISIBLE_DELAY_S):
             flights.append(Flight(message, 1.0 if is_exact else _progress(message, now - step.time)))
     if not is_exact and picture.includes is None:
         for sent_at, message in history.heartbeats.values():
@@ -137,11 +177,12 @@ def _with_values(picture: RaftPicture, view: View) -> RaftPicture:
         if state is not None and (value := _value_at(known, state, picture.history)) is not None:
             values[name] = value
     written = _written_values(picture, known)
-    colours = assign_colours([*values.values(), *written], known.colours)
+    newest_first = (_as_known(written[place], known) for place in sorted(written, reverse=True))
+    colours = assign_colours([*values.values(), *newest_first], known.colours)
     unsure = [manager.name for manager in picture.managers if not manager.condition.is_responding]
     chips: dict[str, Chip] = make_chips(values, colours, CHIP_WIDTH, unsure)
     value_colours = {value.text: colour for value, colour in colours.items()}
-    return attrs.evolve(picture, key=known.key, chips=chips, value_colours=value_colours)
+    return attrs.evolve(picture, key=known.key, chips=chips, value_colours=value_colours, values=written)
 
 
 def _as_known(text: str, known: KeyValues) -> Value:
@@ -161,13 +202,15 @@ def _value_at(known: KeyValues, state: NodeState, history: StepHistory) -> Value
     return None
 
 
-def _written_values(picture: RaftPicture, known: KeyValues) -> list[Value]:
-    """Return the values that the latest steps carry, the newest first."""
-    first = max(0, picture.position - FLIGHT_STEPS_MAX)
-    texts: dict[str, None] = {}
-    for step in reversed(picture.history.steps[first : picture.position + 1]):
-        if step.state is not None and step.sent:
-            entry = entry_at(step.state.last, step.state, picture.history.entries)
-            if entry is not None and entry.key == known.key:
-                texts[entry.value] = None
-    return [_as_known(text, known) for text in texts]
+def _written_values(picture: RaftPicture, known: KeyValues) -> dict[tuple[int, int], str]:
+    """Return the key's last few values by the index and term of their entries.
+
+    The steps have those that were never committed, and the managers' answers those that are older than the steps.
+    """
+    writes = picture.history.writes_of(known.key)
+    values = {(entry.index, entry.term): entry.value for entry in writes if not entry.no_change}
+    for period in known.periods[-WRITES_KEPT:]:
+        terms = (state.term_at(period.first) for state in picture.states.values() if state.commit >= period.first)
+        if period.value != UNSET and (term := max(terms, default=0)):
+            values.setdefault((period.first, term), period.value.text)
+    return values

@@ -11,14 +11,19 @@ NAME_WIDTH = 5
 HEADINGS = ("currentTerm", "votedFor", "commitIndex", "lastApplied", "nextIndex", "matchIndex")
 
 
+def variables_width(room: int) -> int:
+    """Return the width of the pane with all variables if that fits in `room`, and else without lastApplied."""
+    width = FRAME_CELLS + NAME_WIDTH + len(" ".join(HEADINGS))
+    return width if width <= room else width - len(" lastApplied")
+
+
 def draw_variables(picture: RaftPicture, width: int) -> Block:
     """Draw as many variables as fit. In a narrow pane, the leader's two take the place of lastApplied."""
     headings = list(HEADINGS)
     room = width - FRAME_CELLS - NAME_WIDTH
     if len(" ".join(headings)) > room:
         headings.remove("lastApplied")
-    gap = "  " if len("  ".join(headings)) <= room else " "
-    block = Block(width).add(((" " * NAME_WIDTH + gap.join(headings), "quiet"),))
+    block = Block(width).add(((" " * NAME_WIDTH + " ".join(headings), "quiet"),))
     leader = picture.shown_leader
     for manager in picture.managers:
         now = _values(manager.name, manager.state, leader.state if leader else None)
@@ -29,11 +34,13 @@ def draw_variables(picture: RaftPicture, width: int) -> Block:
             is_lost = manager.condition.is_dead and heading in ("commitIndex", "lastApplied")
             if value == "" or is_lost:
                 text, ink = " –", "quiet"
+            elif manager.is_in_gap and heading in ("commitIndex", "lastApplied"):
+                text, ink = f"≥{value}", "quiet"
             elif value != before.get(heading):
                 text, ink = f"{CHANGE_MARK}{value}", CHANGED
             else:
                 text, ink = f" {value}", PLAIN
-            pen.write_padded(text, len(heading + gap), ink)
+            pen.write_padded(text, len(heading) + (heading != headings[-1]), ink)
         block.add(pen.line(), manager.name)
     detail = [(f" the last two as {one_line(leader.name)} has them ", "quiet")] if leader else []
     return block.in_frame(block.height + FRAME_CELLS, "Variables", detail)

@@ -14,6 +14,8 @@ from tests.console.support.screen_helpers import click
 
 pytestmark = pytest.mark.slow
 
+WAITS_TO_STEP_DOWN = "n2 has no election timer yet: it leads until it has missed its majority for a whole timeout"
+
 
 def slow_down(cluster, *, stops_timers: bool = False) -> None:
     text, pace = ("pace stop", 100) if stops_timers else ("pace 10", 10)
@@ -91,7 +93,7 @@ def test_timeout_key_runs_on_the_selected_follower_unless_read_only(ui, read_onl
         (NodeCondition.CANDIDATE, Invocation(("timeout", "n2"))),
         (NodeCondition.PRE_CANDIDATE, Invocation(("timeout", "n2"))),
         (NodeCondition.LEADER, NotApplicable("n2 is a leader, so it has no election timer: select a follower")),
-        (NodeCondition.DOUBTED, NotApplicable("n2 is a leader, so it has no election timer: select a follower")),
+        (NodeCondition.DOUBTED, NotApplicable(WAITS_TO_STEP_DOWN)),
         (NodeCondition.WORKER, NotApplicable("n2 is a worker, so it has no election timer: select a follower")),
         (NodeCondition.LEARNER, NotApplicable("n2 is a learner, so it has no election timer: select a follower")),
         (NodeCondition.KILLED, NotApplicable("n2 is not running, so it has no election timer: R starts it")),

@@ -62,6 +62,21 @@ def test_the_election_opens_at_its_win_and_home_goes_to_its_start(ui, key, keys)
     ui(scene)
 
 
+def test_a_click_and_the_wheel_select_a_message(ui):
+    async def scene(app, cluster, pilot):
+        await report(app, cluster, ELECTION)
+        lines = (await press(app, pilot, "f")).splitlines()
+        await pilot.click(offset=(40, next(y for y, line in enumerate(lines) if "AppendEntries 3 x=red" in line)))
+        clicked = await press(app, pilot)
+        assert "entries=[3/t2]" in clicked
+        await app.main_screen.nodes.on_mouse_scroll_up()
+        assert step_number(await press(app, pilot)) < step_number(clicked)
+        await app.main_screen.nodes.on_mouse_scroll_down()
+        assert await press(app, pilot) == clicked
+
+    ui(scene)
+
+
 def test_tab_selects_a_manager_and_a_change_returns_to_the_present(ui):
     async def scene(app, cluster, pilot):
         await report(app, cluster, ELECTION)

@@ -4,11 +4,12 @@ import re
 
 import attrs
 import pytest
+from msgspec.structs import replace
 
 from swarmtui.console.drawing.ink import line_width, to_ascii
 from swarmtui.console.raft_screen.layout import draw_raft_screen
 from swarmtui.console.raft_screen.picture import Flight, RaftPicture
-from swarmtui.console.raft_screen.rows.of_picture import past_rows
+from swarmtui.console.raft_screen.picture_rows import past_rows
 from swarmtui.steps.narration import narrate
 from swarmtui.steps.step import Message, MessageKind
 from tests.console.support.lab_steps import ELECTION, OVERWRITE, lab_history
@@ -101,7 +102,7 @@ def test_fifteen_managers_have_a_line_each_and_the_log_of_the_one_that_acts():
     assert any(re.search("├─{26}▶│", line) for line in lines)
 
 
-@pytest.mark.parametrize(("progress", "arrow"), [(0.1, "├╌▷ "), (0.5, "├╌╌╌╌╌╌╌╌╌╌▷│"), (1.0, "╌▷│")])
+@pytest.mark.parametrize(("progress", "arrow"), [(0.1, "├╌▷ "), (0.5, "├╌╌╌╌╌╌╌╌▷│"), (1.0, "╌▷│")])
 def test_a_slow_message_travels(progress, arrow):
     flight = Flight(Message(MessageKind.APPEND, "n1", "n5", 2), progress)
     (row,) = (line for line in drawn(picture_after(ELECTION, flights=(flight,))) if "in flight" in line)
@@ -120,6 +121,13 @@ def test_the_legend_explains_an_entry_that_will_be_overwritten_while_there_is_on
     before_the_repair = OVERWRITE.partition("; heal")[0]
     assert "!2! will be overwritten" in drawn(picture_after(before_the_repair))[0]
     assert "overwritten" not in drawn(picture_after(OVERWRITE))[0]
+
+
+def test_an_entry_that_others_have_committed_is_not_said_to_be_overwritten():
+    picture = picture_after(OVERWRITE.partition("; heal")[0])
+    twin = replace(picture.states["n1"], commit=4)  # as if a rule were switched off
+    picture.states["n5"] = twin
+    assert "!2!" not in "".join(drawn(picture))
 
 
 def test_no_row_moves_when_a_heartbeat_takes_off():

@@ -43,6 +43,7 @@ async def test_a_write_without_a_majority_is_lost_and_then_overwritten(world: Wo
         assert re.search(r"discards its entry \d+ \(green\)", screen)
         assert "prevLogIndex=" in screen
         assert re.findall(r"▐(\w+)▌", screen) == ["red", "blue", "blue"]
+        assert console.timeline.next_event(0, 1, "discard") is not None
         repair = console.screen(topic=passage_finder(Messages(MessageTopic.REPAIR)))
         assert "(green)" in repair
         assert re.findall(r"▐(\w+)▌", repair) == ["blue"] * 3

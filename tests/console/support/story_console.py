@@ -22,6 +22,7 @@ from swarmtui.console.panes.teaching.story_cards import node_in_frame, task_boxe
 from swarmtui.console.panes.teaching.story_pane import story_rows
 from swarmtui.console.raft_screen.layout import draw_raft_screen
 from swarmtui.console.raft_screen.of_view import picture_of
+from swarmtui.console.step_rows.kept import KeptRows
 from swarmtui.console.stories.catalogue import Replay
 from swarmtui.console.stories.own_changes import OwnChanges
 from swarmtui.console.stories.reports import Reports
@@ -59,6 +60,7 @@ class StoryConsole:
         self.console = console
         self.own_changes = OwnChanges()
         self.timeline = Timeline(console.model.manifest)
+        self.kept_rows = KeptRows()
         self._added = 0
 
     async def fetch_logs(self, requests: LogRequests) -> None:
@@ -99,6 +101,7 @@ class StoryConsole:
             model.output,
             time.time(),
             steps=reports.steps,
+            kept_rows=self.kept_rows,
             key_values=known,
         )
 

@@ -17,10 +17,10 @@ PATIENCE_S = 30.0
 
 
 class VirtualConsole:
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: World, *, is_shared: bool = False) -> None:
         self.world = world
         self.model = Model(read_manifest(world.cluster_directory))
-        self.link = ClusterLink(world.cluster_directory)
+        self.link = ClusterLink(world.cluster_directory, is_shared=is_shared)
         self.observed: list[tuple[float, Observation]] = []
 
     def take(self, observation: Observation) -> None:
@@ -37,8 +37,8 @@ class VirtualConsole:
 
 
 @asynccontextmanager
-async def watching(world: World) -> AsyncIterator[VirtualConsole]:
-    console = VirtualConsole(world)
+async def watching(world: World, console: VirtualConsole | None = None) -> AsyncIterator[VirtualConsole]:
+    console = console or VirtualConsole(world)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(console.link.observe, console.take)
         await console.until("the records", lambda snapshot: snapshot.has_records)

@@ -18,7 +18,7 @@ from swarmtui.objects.edits import EditStage, EditStep
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import NodeRole, NodeState, TaskState, UpdateState
-from swarmtui.objects.updates import brief_update_message
+from swarmtui.objects.updates import brief_update_message, lacks_status_for_spec
 from swarmtui.util.durations import format_duration
 
 FIRST_UP_S = 30.0  # a service that a file creates this soon after the cluster gets no row
@@ -182,7 +182,8 @@ class Changes:
             }
             yield Scaling(moment, _replicas(before), service, nodes_before)
         is_resumed = _update_state(before) is UpdateState.PAUSED and _update_state(service) is UpdateState.UPDATING
-        if is_resumed or _update_target(service) not in ("", _update_target(before)):
+        has_new_target = _update_target(service) not in ("", _update_target(before))
+        if is_resumed or (has_new_target and not _is_earlier_update(before, service)):
             yield Rollout(moment, service)
 
     def _node_changes(self, before: Node | None, node: Node, now: float) -> Iterator[Change]:
@@ -232,6 +233,13 @@ def _replicas(service: Service) -> int:
 
 def _update_state(service: Service) -> UpdateState | None:
     return service.update_status.state if service.update_status else None
+
+
+def _is_earlier_update(before: Service, service: Service) -> bool:
+    """Whether only the status's digest is new. An observer sees that when the spec changes, before the next update."""
+    if before.update_status is None or service.update_status is None or not lacks_status_for_spec(service):
+        return False
+    return attrs.evolve(before.update_status, tasks=service.update_status.tasks) == service.update_status
 
 
 def _update_target(service: Service) -> str:

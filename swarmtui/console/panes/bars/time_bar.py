@@ -75,6 +75,8 @@ def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
     else:
         landmarks_label = "election, fault"
     keys = [("space", space_label), ("[ ]", "event"), ("{ }", landmarks_label), ("@", "go to")]
+    if is_replay and not is_swarm:
+        keys.insert(1, ("f", "messages"))
     if is_replay:
         keys.append(("+ -", "speed"))
     keys.append(("enter", "detail") if is_swarm else ("e", "why"))

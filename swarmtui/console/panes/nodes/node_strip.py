@@ -47,6 +47,7 @@ from swarmtui.console.panes.nodes.node_tasks import NodeTasksCache
 from swarmtui.console.panes.nodes.strip_cards import draw_cards
 from swarmtui.console.panes.nodes.strip_line import draw_line, line_hides_trouble
 from swarmtui.console.panes.nodes.task_notes import WaitingRows, waiting_tasks
+from swarmtui.console.raft_screen.block import Block, StepTarget
 from swarmtui.console.raft_screen.layout import draw_raft_screen
 from swarmtui.console.raft_screen.of_view import FindPassage, picture_of
 from swarmtui.console.view import View
@@ -79,6 +80,8 @@ class NodeStrip(FramedPane, can_focus=True):
         self._node_tasks = NodeTasksCache()
         self._waiting_rows = WaitingRows()
         self._find_topic: FindPassage | None = None
+        self._raft_block = Block(0)  # as it was last drawn
+        self._dropped_steps = 0  # by then
         self.has_messages_in_flight = False
 
     # ---------------------------------------------------------------------------------------------------------- drawing
@@ -138,6 +141,8 @@ class NodeStrip(FramedPane, can_focus=True):
             picture = attrs.evolve(picture, selected_node=self.chosen)
         self.has_messages_in_flight = bool(picture.flights)
         block = draw_raft_screen(picture, width, height, self._echo(view))
+        self._raft_block = block
+        self._dropped_steps = view.steps.dropped
         regions: dict[str, Region] = {}
         for y, columns, name in block.targets:
             if isinstance(name, str) and (name not in regions or regions[name].bottom == y):
@@ -273,10 +278,24 @@ class NodeStrip(FramedPane, can_focus=True):
             items += [Item(NO_NODE, task.id) for task in waiting_tasks(snapshot)]
         return items
 
-    def on_click(self, event: events.Click) -> None:
+    async def on_mouse_scroll_up(self) -> None:
+        await self.app.run_action("raft_key('message', -1)")
+
+    async def on_mouse_scroll_down(self) -> None:
+        if self.view is not None and self.view.is_at_step:  # the live view has no later message
+            await self.app.run_action("raft_key('message', 1)")
+
+    async def on_click(self, event: events.Click) -> None:
+        target = self._raft_block.target_at(event.x, event.y) if self.shows_messages else ""
+        if isinstance(target, StepTarget) and self.view is not None:
+            position = max(0, target.position + self._dropped_steps - self.view.steps.dropped)
+            await self.app.run_action(f"raft_key('show', {position})")
+            return
         task_id = self._drawn.task_at(event.x, event.y)
         if self.view is not None and (task := self.view.snapshot.task(task_id)):
             self.choose(task.node, task.id)
+        elif isinstance(target, str) and target:
+            self.choose(target)
         else:
             self.choose(self._drawn.node_at(event.x, event.y))
 

@@ -7,7 +7,7 @@ is never drawn as committed while it appears on only a minority of the voters.
 import re
 import textwrap
 from collections.abc import Sequence
-from itertools import chain, pairwise
+from itertools import pairwise
 
 import attrs
 
@@ -15,7 +15,6 @@ from swarmtui.console.drawing.frame import padded
 from swarmtui.console.drawing.ink import CHANGED, Line, Pen, Span, last_digits, one_line, shorten, term_ink
 from swarmtui.console.drawing.log_boxes import (
     CHANGE_MARK,
-    ELISION,
     Box,
     BoxRow,
     EntryState,
@@ -23,6 +22,7 @@ from swarmtui.console.drawing.log_boxes import (
     index_width,
     log_boxes,
 )
+from swarmtui.console.drawing.log_indexes import choose_indexes
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.log_cache import Cell, LogCache, LogRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
@@ -39,7 +39,6 @@ DESCRIBED_MAX = 60  # how many of the newest entries are described
 NEWEST_MIN = 3  # columns reserved for the newest entries
 NEWEST_ROWS_MIN = 2  # rows of text reserved for them: the heading and one description
 FOOTER_LABEL_WIDTH = len(" newest:  ──")  # what the pane's footer puts around the newest entry's description
-TERM_CHANGES_SHOWN = 2
 CONFLICTS_DESCRIBED = 3
 BEHIND_MIN = 3  # a node is marked as behind from this many entries on, as reports arrive at different times
 _NUMBER = re.compile(r"\d+")
@@ -80,7 +79,14 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     if text_width:
         room -= TEXT_GAP
     own = view.own_change if view.own_change is not None and view.own_change.index else None
-    indexes_to_fetch = shown_indexes(log_cache, managers, end, room, cell_width, own.index if own else 0)
+    indexes_to_fetch = choose_indexes(
+        [log_cache.nodes[node.name] for node in managers if node.name in log_cache.nodes],
+        end,
+        wanted=[range(end - NEWEST_MIN + 1, end + 1), [own.index] if own else []],
+        term_starts=log_cache.term_starts.values(),
+        width=room,
+        width_of=lambda _: cell_width,
+    )
     indexes = indexes_to_fetch
     if view.held_at is not None:  # the view may be of a recording, which cannot fetch the older entries that it lacks
         indexes = [index for index in indexes_to_fetch if index > end - NEWEST_MIN or _is_reported(log_cache, index)]
@@ -143,41 +149,6 @@ def _text_width(width: int) -> int:
     if width >= TEXT_FROM_WIDTH:
         return width * 3 // 8
     return 0
-
-
-def shown_indexes(
-    log_cache: LogCache, managers: Sequence[NodeRow], end: int, width: int, cell_width: int, own_index: int = 0
-) -> list[int]:
-    """Choose the most informative indexes that fit in `width`, in ascending order."""
-    first = max(1, log_cache.first_index)
-    known_logs = (log_cache.nodes[node.name] for node in managers if node.name in log_cache.nodes)
-    logs = [log for log in known_logs if log.last]
-    uncommitted_starts = [  # a log's last committed entry, and up to two entries after it
-        (log.commit, log.commit + 1, min(log.last, log.commit + 2)) for log in logs if log.last > log.commit
-    ]
-    log_ends = [(log.last, log.last + 1) for log in logs]
-    term_starts = sorted(log_cache.term_starts.values(), reverse=True)[:TERM_CHANGES_SHOWN]
-    compacted = max((log.first for log in logs), default=1) - 1  # the newest entry that a snapshot has replaced
-    landmarks = [*uncommitted_starts, *log_ends, *((start - 1, start) for start in term_starts)]
-    if compacted >= first:
-        landmarks.append((compacted, compacted + 1))
-    context = [(landmark[0] - 1, landmark[-1] + 1) for landmark in landmarks]
-
-    def fits(indexes: set[int]) -> bool:
-        elisions = sum(index - 1 not in indexes for index in indexes) - 1  # one between each two runs of indexes
-        return len(indexes) * cell_width + elisions * len(ELISION) <= width
-
-    shown: set[int] = set()
-    for group in chain([range(end - NEWEST_MIN + 1, end + 1), [own_index]], landmarks, context):
-        extended = shown.union(index for index in group if first <= index <= end)
-        if fits(extended):
-            shown = extended
-    for index in range(end, first - 1, -1):
-        if index not in shown:
-            if not fits(shown | {index}):
-                break
-            shown.add(index)
-    return sorted(shown)
 
 
 def _is_reported(log_cache: LogCache, index: int) -> bool:

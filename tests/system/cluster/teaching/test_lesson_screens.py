@@ -87,7 +87,7 @@ CLAIMS = {
         r"(n\d) leads term (\d+)": ["{0} leads term {1}", "web.1 +n4 +● running"],
     },
     "partition": {
-        "in n1's row only": [r"n1 .*] \(\d+\)", "n2 .*] +· ", "n3 .*] +· ", "red at n1: pending", NO_ALARMS],
+        "in n1's row only": [r"n1 .*] \(\d+ red\)", "n2 .*] +· ", "n3 .*] +· ", "red at n1: pending", NO_ALARMS],
         ANSWER: ["{0} put colour = red"],
         r"leads term (\d+) .* marked with !": [r"n1 .*!\d+!", r"n2 .*\[{0}]", r"n3 .*\[{0}]", "conflict: .* = red"],
         "Two copies of three": ["colour=green: acknowledged", "n1: unset +n2: green +n3: green"],
@@ -200,7 +200,7 @@ def test_healing_too_early_stops_the_lesson_and_it_can_be_restarted(cluster):
     with student_of(cluster, "partition") as student:
         student.read_until("in n1's row only")
         student.terminal.type(":offer n1 colour pink\r", "not acknowledged", "pink at n1: pending")
-        student.sees(r"n1 .*] \(\d+\) \(\d+\)")
+        student.sees(r"n1 .*\(\d+ red\) \(\d+ pink\)")
         student.terminal.type("H", "the timers are stopped: + starts them")
         student.terminal.type(PAGE_DOWN, "The cluster has changed", "partition n1", "waiting for you")
         student.terminal.type(PAGE_DOWN, "starting a cluster")

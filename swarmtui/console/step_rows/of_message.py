@@ -1,7 +1,7 @@
 """Makes the row of one message."""
 
 from swarmtui.console.model.exchange import Arrow, Delivery
-from swarmtui.console.raft_screen.rows.row import EqualMessages, Repeats, Row, RowKind
+from swarmtui.console.step_rows.row import EqualMessages, Repeats, Row, RowKind
 from swarmtui.steps.history import StepHistory
 from swarmtui.steps.step import PRE_VOTE_KINDS, Message, MessageKind
 from swarmtui.steps.words import entries_in, outcome_of

@@ -2,8 +2,8 @@
 
 import pytest
 
-from swarmtui.console.raft_screen.rows.merging import MergedRows
-from swarmtui.console.raft_screen.rows.row import EqualEvents, Repeats, Row, RowKind
+from swarmtui.console.step_rows.merging import MergedRows
+from swarmtui.console.step_rows.row import EqualEvents, Repeats, Row, RowKind
 from swarmtui.steps.step import Cause, Step
 
 REPEATS = {"asks": Repeats.UNTIL_OTHER_ROW, "asks-alone": Repeats.UNTIL_FAULT}

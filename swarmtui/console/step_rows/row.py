@@ -67,14 +67,18 @@ class Row:
     group: Group = None  # only rows of one group are merged
     repeats: Repeats = Repeats.NEVER
     rounds: int = 1
-    # For `routine`.
+    # For `kept`.
     is_routine: bool = False
-    commit: int = 0  # the index that it commits
+    is_action: bool = False  # whether a user has done this: a write, a fault or its end
 
     @property
     def parties(self) -> list[Arrow | str]:
         """Who takes part: the arrows of messages, or the nodes of an event. A fault of the network has none."""
         return [*self.arrows, *self.nodes]
+
+    def copy(self) -> Row:
+        """Return a row that can be merged without changing this one."""
+        return attrs.evolve(self, arrows=[*self.arrows], nodes=[*self.nodes], positions=[*self.positions])
 
     def add_steps_of(self, other: Row) -> None:
         """Let this row stand for the steps of a row that is merged into it."""

@@ -20,20 +20,31 @@ A `number` counts rows from the top.
 
 from collections.abc import Iterable
 
-from swarmtui.console.raft_screen.rows.row import Group, Repeats, Row, RowKind
+import attrs
+
+from swarmtui.console.step_rows.row import Group, Repeats, Row, RowKind
 from swarmtui.steps.step import Step
 
 
+@attrs.define
 class MergedRows:
     """The rows so far."""
 
-    def __init__(self) -> None:
-        self.rows: list[Row] = []
-        self._last_of_group: dict[Group, int] = {}
-        # The numbers of the rows that later steps have to follow.
-        self._last_fault = 0
-        self._last_of_node: dict[str, int] = {}
-        self._sending_of_message: dict[tuple[str, int], int] = {}
+    rows: list[Row] = attrs.field(factory=list)
+    _last_of_group: dict[Group, int] = attrs.field(factory=dict)
+    # The numbers of the rows that later steps have to follow.
+    _last_fault: int = 0
+    _last_of_node: dict[str, int] = attrs.field(factory=dict)
+    _sending_of_message: dict[tuple[str, int], int] = attrs.field(factory=dict)
+
+    def copy(self) -> MergedRows:
+        return MergedRows(
+            rows=[row.copy() for row in self.rows],
+            last_of_group=dict(self._last_of_group),
+            last_fault=self._last_fault,
+            last_of_node=dict(self._last_of_node),
+            sending_of_message=dict(self._sending_of_message),
+        )
 
     def add_step(self, step: Step, rows: Iterable[Row]) -> None:
         """Add the rows in their order, and note the last one, which the steps that depend on this one follow."""
@@ -45,7 +56,8 @@ class MergedRows:
                 self._last_fault = last_row
         self._last_of_node[step.node] = last_row
         for message in step.sent:
-            self._sending_of_message[message.key] = last_row
+            if not message.is_lost:
+                self._sending_of_message[message.key] = last_row
 
     def _row_before(self, step: Step) -> int:
         """A step follows the last fault, its node's last step, and the step that sent its message."""

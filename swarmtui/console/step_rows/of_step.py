@@ -1,14 +1,14 @@
 """Makes the rows of one step: what the node received or did, what that changed, and which messages were lost."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import NamedTuple
 
 import attrs
 
 from swarmtui.console.model.exchange import Delivery
-from swarmtui.console.raft_screen.rows.of_message import message_row
-from swarmtui.console.raft_screen.rows.routine import RoutineJudge
-from swarmtui.console.raft_screen.rows.row import EqualEvents, Repeats, Row, RowKind
+from swarmtui.console.step_rows.of_message import message_row
+from swarmtui.console.step_rows.routine import RoutineJudge
+from swarmtui.console.step_rows.row import EqualEvents, Repeats, Row, RowKind
 from swarmtui.steps.history import StepHistory
 from swarmtui.steps.step import Cause, Message, NodeState, Role, Step
 from swarmtui.steps.words import count_votes, entry_at, name_entries, name_indexes
@@ -17,18 +17,13 @@ ENTRIES_SHOWN_MAX = 3  # of one request
 
 
 class Past(NamedTuple):
-    """The parts of a `RaftPicture` on which its past rows depend."""
+    """What the rows of a step depend on, besides that step."""
 
     history: StepHistory
-    history_version: int  # changes whenever the history does, so that cached rows are made again
-    position: int  # of the last step that is shown
-    rows_from: int  # the position of the first
-    includes: Callable[[Step], bool] | None  # chooses the steps of a passage, such as an election; None shows all
-    current: int | None  # the position of the selected step
     folds: bool  # whether routine rows are folded
     key: str  # whose writes the user follows
-    overdue: frozenset[tuple[str, int]]  # the keys of the messages whose arrival was not reported
-    names: tuple[str, ...]  # of the managers
+    is_passage: bool = False  # whether the user has chosen the steps, such as those of an election
+    overdue: frozenset[tuple[str, int]] = frozenset()  # the keys of the messages whose arrival was not reported
 
 
 def rows_of_step(past: Past, step: Step, *, is_current: bool) -> list[Row]:
@@ -57,14 +52,14 @@ class _StepRows:
         self._step = step
         self._before = before
         self._is_current = is_current
-        self._judge = RoutineJudge(past.history, step, before, past.key, is_in_passage=past.includes is not None)
+        self._judge = RoutineJudge(past.history, step, before, past.key, is_in_passage=past.is_passage)
 
     def rows(self) -> Iterator[Row]:
         step = self._step
-        if step.node and step.node not in self._past.names and step.state is None:
-            return  # a fault of a worker
+        if step.power and self._history.repeats_start(step) and not self._is_current:
+            return
         if self._history.follows_gap(step):
-            yield self._event(RowKind.GAP, "steps not reported", repeats=Repeats.UNTIL_OTHER_ROW)
+            yield self._event(RowKind.GAP, "steps not reported", is_routine=True, repeats=Repeats.UNTIL_OTHER_ROW)
         if step.received is not None:
             yield self._arrival(step.received)
         elif row := self._own_action():
@@ -93,7 +88,7 @@ class _StepRows:
         state = step.state
         if step.cause in (Cause.FAULT, Cause.HEAL, Cause.NOTE):
             kinds: dict[str, RowKind] = {Cause.FAULT: RowKind.FAULT, Cause.HEAL: RowKind.HEAL}
-            return self._event(kinds.get(step.cause, RowKind.ACTION), step.text)
+            return attrs.evolve(self._event(kinds.get(step.cause, RowKind.ACTION), step.text), is_action=True)
         if state is None:
             return None
         match step.cause:
@@ -106,7 +101,9 @@ class _StepRows:
             case Cause.READ:
                 return self._event(RowKind.ACTION, f"a client reads {self._past.key}")
             case Cause.TRANSFER:
-                return self._event(RowKind.ACTION, "is asked to hand over")
+                return attrs.evolve(self._event(RowKind.ACTION, "is asked to hand over"), is_action=True)
+            case Cause.SNAPSHOT_TAKEN if self._past.folds and not (self._is_current or self._past.is_passage):
+                return self._event(RowKind.ACTION, "takes a snapshot", repeats=Repeats.UNTIL_OTHER_ROW)
             case Cause.SNAPSHOT_TAKEN:
                 return self._event(RowKind.ACTION, f"takes a snapshot up to {state.snapshot}")
             case Cause.SNAPSHOT_INSTALLED:
@@ -145,7 +142,8 @@ class _StepRows:
         row = self._event(
             RowKind.ACTION, f"{text}:" if entries else text, is_routine=self._judge.are_entries_routine(new)
         )
-        return attrs.evolve(row, entries=entries)
+        is_action = any(entry.key and entry.key == self._past.key for entry in entries)
+        return attrs.evolve(row, entries=entries, is_action=is_action)
 
     def _apply(self, state: NodeState) -> Row | None:
         entry = entry_at(state.applied, state, self._history.entries)
@@ -153,7 +151,10 @@ class _StepRows:
         if not self._is_current and not (is_refused and state.role == Role.LEADER):
             return None
         text = f"applies entry {state.applied}"
-        return self._event(RowKind.SETBACK, f"{text}: no change") if is_refused else self._event(RowKind.ACTION, text)
+        if not is_refused:
+            return self._event(RowKind.ACTION, text)
+        is_routine = self._judge.are_entries_routine(range(state.applied, state.applied + 1))
+        return self._event(RowKind.SETBACK, f"{text}: no change", is_routine=is_routine)
 
     def _results(self, before: NodeState, after: NodeState) -> Iterator[Row]:
         if before.role == Role.LEADER and after.role != Role.LEADER:
@@ -172,5 +173,4 @@ class _StepRows:
             committed = range(before.commit + 1, after.commit + 1)
             copies = f"{len(after.copies_of(after.commit, self._step.node))} of {len(after.members.voters)} copies"
             text = f"commits {name_indexes(committed)}, with {copies}"
-            row = self._event(RowKind.LEADER, text, is_routine=self._judge.are_entries_routine(committed))
-            yield attrs.evolve(row, commit=after.commit)
+            yield self._event(RowKind.LEADER, text, is_routine=self._judge.are_entries_routine(committed))

@@ -1,0 +1,38 @@
+"""Finds the nodes whose last reported state cannot be their present one, because another node has heard more from them.
+
+That happens if a node was killed before it could report, or has too many steps to report them.
+"""
+
+from collections.abc import Mapping
+
+from swarmtui.steps.step import NodeState, Role
+
+
+def outdated_nodes(states: Mapping[str, NodeState]) -> frozenset[str]:
+    return frozenset(
+        name for name, state in states.items() if any(_knows_more(other, name, state) for other in states.values())
+    )
+
+
+def _knows_more(other: NodeState, name: str, state: NodeState) -> bool:
+    """Whether `other` has had a message that the node `name` cannot have sent up to its `state`."""
+    if other.term < state.term:
+        return False
+    if other.leader == name and other.role != Role.LEADER:
+        return _is_ahead_of_leader(other, state)
+    _, match_index = other.progress_of(name) or (0, 0)
+    has_vote = name in other.votes and other.role != Role.PRE_CANDIDATE
+    if state.term < other.term:
+        return has_vote or match_index > 0
+    return match_index > state.last
+
+
+def _is_ahead_of_leader(follower: NodeState, leader: NodeState) -> bool:
+    if leader.term < follower.term or leader.role == Role.CANDIDATE:
+        return True
+    if leader.role != Role.LEADER:  # it has stepped down, or has started again without its last entries
+        return False
+    # What a follower knows about earlier terms may come from an earlier leader.
+    has_more = follower.last > leader.last and follower.term_at(follower.last) == leader.term
+    has_committed_more = follower.commit > leader.commit and follower.term_at(follower.commit) == leader.term
+    return has_more or has_committed_more
