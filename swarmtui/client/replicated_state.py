@@ -192,3 +192,9 @@ class ReplicatedState:
                 async for change in changes:
                     yield change
             await backoff.sleep()
+
+    async def wait_for_change(self, after_index: int) -> None:
+        """See `Cluster.wait_for_change`."""
+        call = WatchRecords((Service.TABLE, Task.TABLE, Node.TABLE), after=after_index)
+        async with aclosing(follow_records(self.search, call)) as changes:
+            await anext(changes, None)

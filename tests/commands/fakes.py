@@ -365,6 +365,9 @@ class FakeCluster:
             tuple(id for id, _ in voters), role == "leader", None, None, None, (), NOW, 0.5,
         )  # fmt: skip
 
+    async def wait_for_change(self, after_index: int) -> None:
+        """Its tasks advance only when they are read, so a change is always due."""
+
     async def recheck_unhealthy(self, tasks: Iterable[Task]) -> bool:
         return await recheck_unhealthy(self, tasks)
 

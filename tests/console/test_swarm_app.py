@@ -230,7 +230,6 @@ def test_the_last_state_stays_on_screen_and_keys_work_during_an_outage(console, 
     assert not writes(fake_swarm)
 
 
-@pytest.mark.release
 @pytest.mark.slow
 def test_without_write_no_key_or_command_sends_a_change(console, fake_swarm):
     changing = [key.key for key in KEYS if key.changes] + list(ALIASES) + ["s"]

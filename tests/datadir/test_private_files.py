@@ -145,7 +145,6 @@ def test_the_keys_of_each_release_move_out(tmp_path: Path, release: released.Sto
     assert leaks(layout) == []
 
 
-@pytest.mark.release
 @pytest.mark.slow
 def test_the_move_survives_a_crash_at_each_change_of_a_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     original = released.VERSION_0_19.unpack(tmp_path / "original").parent

@@ -124,6 +124,7 @@ NOT_TRIED = {
     "Cluster.stream": "of one node, as long as that has something to say",
     "Cluster.watch_records": "for ever; tests/client/test_key_changes.py",
     "Keys.watch": "the same",
+    "Cluster.wait_for_change": "the same; its callers limit it",
     "Keys.lock": "tests/client/test_locks.py",
     "Cluster.wait_until_working": "the wait of Services.wait_healthy, which is tried",
     "Cluster.recheck_unhealthy": "tests/system/virtual/programs/test_unhealthy.py",

@@ -41,7 +41,7 @@ from swarmtui.health.time_limits import stated_time_s
 from swarmtui.health.troubles import Trouble, TroubleKind, find_rollback_since, worst_first
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
-from swarmtui.objects.health import fails_health_check, is_stable
+from swarmtui.objects.health import fails_health_check, seconds_until_stable
 from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.port_waits import PORT_TAKEN_TIMEOUT_S
 from swarmtui.objects.records import Service, Task
@@ -371,8 +371,12 @@ class HealthWait:
         reasons += [f"{name} crashed recently and is being monitored" for name in crashed_names]
         self._ready_timer.observe(is_ready=not reasons)
         if reasons:
+            if not (seen.unready_nodes or any(pending_ports(seen.report)) or self._port_trouble_since):
+                self._poller.expect_change(self._context.cluster, seen.poll.tables.index)
             return reasons
-        if not all(self._is_stable(task) for task in seen.tasks if task.status.state is TaskState.RUNNING):
+        running = (task for task in seen.tasks if task.status.state is TaskState.RUNNING)
+        if left_s := max(map(self._seconds_until_stable, running), default=0.0):
+            self._poller.expect_change(self._context.cluster, seen.poll.tables.index, left_s)
             return ["tasks are not stable yet"]
         self._ports = await self._port_wait.poll([state.verdict for state in seen.states], seen.report)
         if self._ports.is_observing:
@@ -398,9 +402,9 @@ class HealthWait:
         waiting += [f"port {port} is not listening yet" for port in pending_ports(report)]
         return [*waiting, *self._port_trouble_since]
 
-    def _is_stable(self, task: Task) -> bool:
+    def _seconds_until_stable(self, task: Task) -> float:
         age_s = self._context.wall() - task.status.timestamp
-        return is_stable(task.spec.container_spec, max(age_s, self._ready_timer.ready_s))
+        return seconds_until_stable(task.spec.container_spec, max(age_s, self._ready_timer.ready_s))
 
     def _show_progress(self, seen: _Observation, troubles: Sequence[Trouble]) -> None:
         node_count = len(seen.poll.status.nodes)

@@ -70,6 +70,7 @@ async def _wait_until_completed(
             )
         is_running = not tables.stale and is_any_service_running(names, lookup)
         poller.observe(_tasks_of(one_shots, lookup), is_one_shot_running=is_running)
+        poller.expect_change(context.connected_cluster, tables.index)
         if poller.has_stalled(STALL_TIMEOUT_S):
             raise CommandFailed(f"{first_name} has not completed", advice=f"see: swarmtui service ps {first_name}")
 

@@ -55,6 +55,7 @@ async def wait_for_job(context: Context, service: Service, steps: AwaitedSteps, 
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
         await blocked_starts.fail_if_waiting(context, service, lookup, tables.nodes)
         poller.observe(run.active, tables.stale, run.completed, run.failed)
+        poller.expect_change(context.connected_cluster, tables.index)
         limit_s = STUCK_S if run.scheduling_errors else STALL_TIMEOUT_S
         if may_be_stalled(run, is_snapshot_stale=tables.stale) and poller.has_stalled(limit_s):
             raise CommandFailed(f"{name}: {run}: {why or 'no progress'}", advice=f"see: swarmtui service ps {name}")

@@ -1,13 +1,17 @@
 """Polling and stall detection for commands that wait.
 
 A wait fails after a period without progress, not after a fixed time, because a large service can take long to start.
+While only the store can end it, it reads again when the store changes, and not at a fixed rate.
 """
 
 import math
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING
 
 import trio
+from msgspec import Struct
 
 from swarmtui.objects.causes import runs_step
 from swarmtui.objects.health import enabled_health_check, health_timing, is_unhealthy
@@ -18,10 +22,16 @@ from swarmtui.objects.slots.lifecycle import is_runnable, is_running
 from swarmtui.objects.slots.outcomes import AttemptOutcome, task_outcome
 from swarmtui.objects.specs import HealthConfig
 from swarmtui.objects.states import TaskState
+from swarmtui.util.errors import ExpectedError
+
+if TYPE_CHECKING:
+    from swarmtui.client.cluster import Cluster
 
 POLL_S = 0.1
 BACKOFF = 1.2  # the factor by which the pause grows, up to POLL_S
+IDLE_POLL_S = 0.5  # while the store is unchanged, for what only time or the host can show
 STUCK_S = 5.0  # how long to wait for tasks that no node can run
+SHORTEST_PAUSE_S = 0.005  # a time that is due can be missed by a rounding error
 STALL_TIMEOUT_S = 60.0  # how long to wait without any progress
 IMAGE_CHECK_S = 900.0  # time allowed for an image's built-in health check, whose settings are unknown
 
@@ -65,6 +75,12 @@ class ReadyTimer:
         return 0.0 if self._ready_since is None else trio.current_time() - self._ready_since
 
 
+class _AwaitedChange(Struct, frozen=True):
+    cluster: Cluster
+    index: int
+    limit_s: float
+
+
 class Poller:
     """An endless `async for` loop that pauses between iterations and tracks when tasks last made progress.
 
@@ -84,6 +100,7 @@ class Poller:
         self.progress_at = trio.current_time()  # when progress was last observed
         self._pause_s = first_pause_s
         self._has_polled = False
+        self._awaited_change: _AwaitedChange | None = None
         self._last_snapshot: frozenset[Hashable] = frozenset()
         self._slow_until: dict[tuple[str, TaskState], float] = {}  # until when each task may stay in its state
         self._new_exits = NewExits()
@@ -97,8 +114,19 @@ class Poller:
             await self.pause()
         self._has_polled = True
 
+    def expect_change(self, cluster: Cluster | None, index: int, due_s: float = math.inf) -> None:
+        """Let the next pause last until the store changes after `index`, or for `due_s`. A swarm has no `cluster`."""
+        if cluster is not None:
+            self._awaited_change = _AwaitedChange(cluster, index, min(max(due_s, SHORTEST_PAUSE_S), IDLE_POLL_S))
+
     async def pause(self) -> None:
-        await trio.sleep(self._pause_s)
+        change = self._awaited_change
+        self._awaited_change = None
+        with trio.move_on_after(change.limit_s if change else math.inf):
+            await trio.sleep(self._pause_s)  # so that a busy cluster is not read after each of its changes
+            if change is not None:
+                with suppress(ExpectedError):  # the next poll meets it too
+                    await change.cluster.wait_for_change(change.index)
         self._pause_s = min(BACKOFF * self._pause_s, POLL_S)
 
     def has_stalled(self, limit_s: float) -> bool:

@@ -29,6 +29,7 @@ from swarmtui.health.verdict import ServiceVerdict, judge_service
 from swarmtui.objects.dependencies import make_lookup, names_to_complete, why_not_running
 from swarmtui.objects.health import (
     is_stable,
+    seconds_until_stable,
 )
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service
@@ -122,6 +123,7 @@ async def wait_for_service(
         await blocked_starts.fail_if_waiting(context, service, lookup, tables.nodes)
         observe_with_dependencies(wait.poller, service, tables, lookup)
         wait.fail_if_stalled(verdict, tables.why_stale or wait_reason)
+        wait.poller.expect_change(context.connected_cluster, tables.index, wait.seconds_until_done(service))
         await wait.poller.pause()
 
 
@@ -214,6 +216,12 @@ class _ServiceWait:
         if not is_ready or self._awaits_update:
             return False
         return not convergence.wanted or is_stable(service.spec.task_template.container_spec, self._ready_timer.ready_s)
+
+    def seconds_until_done(self, service: Service) -> float:
+        """Return when the wait ends if nothing changes, or infinity if only a change can end it."""
+        if not self.has_converged or self._awaits_update:
+            return math.inf
+        return seconds_until_stable(service.spec.task_template.container_spec, self._ready_timer.ready_s)
 
     def fail_if_stalled(self, verdict: ServiceVerdict, wait_reason: str) -> None:
         """Raise CommandFailed if nothing has changed for too long. Tasks that no node can run get only STUCK_S."""

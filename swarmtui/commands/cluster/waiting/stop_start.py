@@ -11,7 +11,7 @@ import trio
 
 from swarmtui.client.changes import change_service
 from swarmtui.commands.cluster.query.targets import has_process
-from swarmtui.commands.cluster.query.views import fetch
+from swarmtui.commands.cluster.query.views import TableSnapshot, fetch
 from swarmtui.commands.cluster.waiting.ending import AwaitedService
 from swarmtui.commands.cluster.waiting.polling import Poller
 from swarmtui.commands.cluster.waiting.services import UpdateOutcome, wait_for_service
@@ -78,9 +78,12 @@ async def wait_until_stopped(context: Context, service: Service, hint_command: s
 async def stops_in_time(context: Context, service_id: str, spec: TaskSpec) -> bool:
     """Wait for the service's tasks on the nodes that are not down, and return whether they ended in time."""
     with trio.move_on_after(time_to_stop_s(spec.container_spec) + STOP_MARGIN_S):
-        async for _ in Poller():
-            if not await _has_live_tasks(context, service_id):
+        poller = Poller()
+        async for _ in poller:
+            tables = await fetch(context, "task", "node", service_id=service_id)
+            if not _has_live_tasks(tables):
                 return True
+            poller.expect_change(context.connected_cluster, tables.index)
     return False
 
 
@@ -156,7 +159,6 @@ def describe_stopped(name: str) -> str:
     return f"{name} is stopped; start it with: swarmtui start {name}"
 
 
-async def _has_live_tasks(context: Context, service_id: str) -> bool:
-    tables = await fetch(context, "task", "node", service_id=service_id)
+def _has_live_tasks(tables: TableSnapshot) -> bool:
     down = down_nodes(tables.nodes)
     return any(not task.status.state.is_terminal and task.node_id not in down for task in tables.tasks if task.node_id)

@@ -55,7 +55,6 @@ class Holder:
         self.process.communicate()
 
 
-@pytest.mark.release
 def test_a_lock_has_one_holder_when_the_leader_or_the_holder_dies(cluster: RealCluster):
     cluster.up(managers=3)
     assert cluster.run("lock", "once", "--", "sh", "-c", "exit 5", expect=5).stderr == ""

@@ -23,7 +23,6 @@ def get(cluster: RealCluster) -> str:
     return record.value.decode()
 
 
-@pytest.mark.release
 def test_force_new_cluster_works_twice_and_removed_managers_stay_out(cluster: RealCluster):
     """In swarmkit#2670, recovery worked only once."""
     cluster.up(FILE.format(name="lost", managers=3, workers=1, web=3))

@@ -58,7 +58,6 @@ async def versions(cluster: swarmtui.Cluster, node: str) -> dict[str, int]:
     return {record.id: record.version for record in answer.records if isinstance(record, KeyValue)}
 
 
-@pytest.mark.release
 @pytest.mark.slow
 def test_snapshots_and_backups_during_writes_lose_nothing_and_crash_no_manager(cluster: RealCluster):
     cluster.make_restless()

@@ -48,7 +48,6 @@ def write_project(project: RealCluster) -> None:
     (project.directory / "ask.py").write_text(ASK)
 
 
-@pytest.mark.release
 def test_moving_a_service_and_back_keeps_the_container_that_it_calls(project: RealCluster) -> None:
     def up(*, is_moved: bool, ports: list[str], expect: int = 0) -> str:
         write_project(project)

@@ -36,7 +36,6 @@ async def timed(world: World, line: str) -> tuple[int, float]:
     return result.code, trio.current_time() - began_at
 
 
-@pytest.mark.release
 @pytest.mark.parametrize(
     ("services", "cure"),
     [
@@ -71,7 +70,6 @@ async def test_python_runs_the_checks_again_and_fails_at_once_if_waiting_cannot_
         assert "will not be restarted" in await python_verdict(world, timeout_s=60)
 
 
-@pytest.mark.release
 @simulated
 async def test_a_line_that_has_listened_must_listen_again_after_a_restart(world):
     servers = Servers(world)
@@ -110,7 +108,6 @@ async def test_a_task_that_never_passes_is_reported_after_the_stated_time(world,
     assert (code, limit_s - 1 < took_s < limit_s + 2) == (1, True), took_s
 
 
-@pytest.mark.release
 @pytest.mark.parametrize("line", ["up --wait", "status --wait"])
 @simulated
 async def test_a_start_period_is_time_for_a_port_too(world, line):
