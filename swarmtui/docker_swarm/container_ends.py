@@ -18,7 +18,6 @@ from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
 from swarmtui.docker_swarm.failover import Failover
 from swarmtui.docker_swarm.fields import parse_time
 from swarmtui.engine.oom_events import OOM_EVENT_TIMEOUT_S, is_oom_event, oom_event_filter
-from swarmtui.objects.causes import cause_of
 from swarmtui.objects.health import HealthTiming
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskCause, TaskState
@@ -156,7 +155,7 @@ def has_exited(task: Task) -> bool:
     """Whether the task's program has exited, other than on request or by completing a job."""
     status = task.status
     states = (TaskState.FAILED,) if task.job_iteration else (TaskState.FAILED, TaskState.COMPLETE)
-    return status.state in states and bool(status.container_id) and cause_of(status) != TaskCause.NOT_STARTED
+    return status.state in states and bool(status.container_id) and status.cause != TaskCause.NOT_STARTED
 
 
 def _latest_exits(tasks: Iterable[Task]) -> list[Task]:

@@ -12,7 +12,6 @@ import attrs
 from swarmtui.docker_swarm.container_ends import KILLED, ContainerEnd, ContainerEnds, FailedCheck, has_exited
 from swarmtui.docker_swarm.records import with_update_failure
 from swarmtui.docker_swarm.snapshot import Snapshot
-from swarmtui.objects.causes import cause_of
 from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import NodeState, TaskCause, TaskState
@@ -55,7 +54,7 @@ def with_container_end(task: Task, end: ContainerEnd) -> Task:
     why = ", and ".join(cause for cause, _ in findings)
     error = f"{task.status.error}: {why}" if task.status.error else why
     status = attrs.evolve(task.status, error=error, advice="; ".join(advice for _, advice in findings))
-    if cause_of(task.status) == TaskCause.EXITED:
+    if task.status.cause == TaskCause.EXITED:
         status = attrs.evolve(status, cause=TaskCause.EXITED.value, detail=why)
     return attrs.evolve(task, status=status)
 

@@ -10,6 +10,7 @@ from swarmtui.explain.event_fields import (
     PRE_VOTE_STARTS,
     candidate_of,
     election_step,
+    reason_in_text,
     reason_operands,
     recipient,
     requested_term,
@@ -32,7 +33,6 @@ from swarmtui.objects.events.data import (
     reason_code,
 )
 from swarmtui.objects.membership import majority
-from swarmtui.objects.older_wording import event_reason
 from swarmtui.util.durations import format_duration
 
 LATE_VOTE_S = 1.0  # if an older version's win names no votes, one that is cast this long after it counts as late
@@ -73,7 +73,7 @@ def describe_reason(event: Event, requester: str = "") -> str:
     """Return the reason for an event. `requester` is the node whose request was answered."""
     reason = Reason.from_event(event)
     if reason is None or reason.operands is None:
-        return event_reason(event.text)
+        return reason_in_text(event)
     try:
         durations = {
             key.removesuffix("_ms"): format_duration(_real_seconds(value, event))
@@ -82,7 +82,7 @@ def describe_reason(event: Event, requester: str = "") -> str:
         }
         return REASON_TEXTS[_text_key(event)].format_map({**reason.operands, **durations, "other": requester})
     except KeyError, TypeError:  # an event from another swarmtui version may lack the fields that the text needs
-        return event_reason(event.text)
+        return reason_in_text(event)
 
 
 def _text_key(event: Event) -> str:

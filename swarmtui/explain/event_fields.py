@@ -56,6 +56,16 @@ def new_update_state(event: Event) -> UpdateState | None:
     return next((state for state in UpdateState if state == word), None)
 
 
+def change_without_table(change: Event) -> str:
+    """Shorten `service web updated` to `web updated`."""
+    return older_wording.without_table(change.text, change.kind)
+
+
+def update_message(report: Event) -> str:
+    """Return the brief message of the event that reports an update's state."""
+    return older_wording.update_message(recorded_brief(report) or report.text)
+
+
 def is_spec_change(event: Event) -> bool:
     """Whether the event reports that a service or a node's availability has changed. An update's progress is none."""
     change = RecordChange.from_event(event) if event.kind == EventKind.SERVICE else None
@@ -74,6 +84,11 @@ def is_replacement(event: Event, *causes: ReplacementCause) -> bool:
 
 PRE_VOTE_STARTS = (RaftRole.PRE_CANDIDATE, EventName.PRE_VOTE_ASKED_AGAIN)
 PRE_VOTE_ANSWERS = (EventName.PRE_VOTE_GRANTED, EventName.PRE_VOTE_REFUSED)
+
+
+def reason_in_text(event: Event) -> str:
+    """Return the reason of an event that has no field for it."""
+    return older_wording.event_reason(event.text)
 
 
 def election_step(event: Event) -> str:

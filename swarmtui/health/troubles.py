@@ -12,7 +12,6 @@ from msgspec import Struct
 
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.port_advice import find_waiting_task, waiting_advice
-from swarmtui.objects import older_wording
 from swarmtui.objects.causes import why_unhealthy
 from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.health import is_paused, is_unhealthy
@@ -84,7 +83,7 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
         return None
     update = unfinished_update(service, convergence)
     if update is not None and update.state.is_paused:
-        return paused_update_trouble(service, update.message, convergence)
+        return paused_update_trouble(service, update, convergence)
     if waiting := find_waiting_task(convergence.accounts):
         awaited = waiting.status.detail if waiting.status.cause == TaskCause.AWAITS_PORT else ""
         advice = waiting_advice(service, waiting)
@@ -145,14 +144,14 @@ def waits_for_node(service: Service, convergence: Convergence) -> bool:
     return phase_of(service) is Phase.UPDATING and bool(convergence.unplaceable)
 
 
-def paused_update_trouble(service: Service, message: str, convergence: Convergence) -> Trouble:
-    detail = ": ".join(filter(None, (message, missing_cause(service, message, convergence))))
+def paused_update_trouble(service: Service, update: UpdateStatus, convergence: Convergence) -> Trouble:
+    detail = ": ".join(filter(None, (update.message, missing_cause(service, update, convergence))))
     return Trouble(service.name, TroubleKind.PAUSED, detail, paused_update_advice(service, convergence), Wording.NAMED)
 
 
-def missing_cause(service: Service, message: str, convergence: Convergence) -> str:
-    """Return why tasks fail if the update's `message` names only the task that failed, and otherwise ""."""
-    return explain_delay(service, convergence) if older_wording.names_only_task(message) else ""
+def missing_cause(service: Service, update: UpdateStatus, convergence: Convergence) -> str:
+    """Return why tasks fail if the update's message names only the task that failed, and otherwise ""."""
+    return explain_delay(service, convergence) if update.names_only_task else ""
 
 
 def paused_update_advice(service: Service, convergence: Convergence) -> str:

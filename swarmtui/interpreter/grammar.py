@@ -435,8 +435,7 @@ def _unknown_option_message(command: IndexedCommand, error: click.NoSuchOption, 
     if reason is None and line.is_local:
         reason = find_alternative(command.words, error.option_name)
     if reason is None:
-        problem = f"no such option {error.option_name!r}."  # older versions of click word this differently
-        text = click.NoSuchOption(error.option_name, problem, error.possibilities).format_message()
+        text = _lower_first(error.format_message())
         metavars = [parameter.metavar for parameter in command.parameters if not parameter.flags]
         first_character = error.option_name[1:2]
         looks_like_signal = first_character.isdecimal() or first_character.isupper()  # as for kill(1)
@@ -472,7 +471,7 @@ def _lower_first(text: str) -> str:
     return text[:1].lower() + text[1:]
 
 
-class _ReaderType(click.ParamType):  # type: ignore[type-arg] # generic only since click 8.5
+class _ReaderType(click.ParamType[Any]):
     """A click type that parses with a parameter's `reader` and turns its ValueError into a usage error."""
 
     def __init__(self, command: IndexedCommand, parameter: IndexedParameter) -> None:

@@ -16,7 +16,6 @@ import attrs
 
 from swarmtui.manager.reconciler import BATCH_SIZE, ControlLoop, Decision, Moment, Narration, get_cluster
 from swarmtui.manager.tasks import preferred_node
-from swarmtui.objects.causes import detail_of
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import Assignment
 from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Operation, Require, Verdict
@@ -159,7 +158,7 @@ class Scheduler(ControlLoop):
         constraints = " and ".join(tasks[0].spec.placement.constraints)  # the tasks of a group have the same spec
         why_in_full = explain(refusals, constraints) if constraints else ""
         self._unplaced_ids.update(task.id for task in tasks)
-        unexplained = [task for task in tasks if detail_of(task.status) != why]
+        unexplained = [task for task in tasks if task.status.detail != why]
         return _set_statuses(unexplained, lambda task: _pending_status(task, why, why_in_full, moment))
 
     def on_change(self, change: Change, moment: Moment) -> None:

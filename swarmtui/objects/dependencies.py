@@ -14,7 +14,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 
 from msgspec import Struct
 
-from swarmtui.objects.causes import cause_of, detail_of, has_failed_step
+from swarmtui.objects.causes import has_failed_step
 from swarmtui.objects.engine_options import volume_owners
 from swarmtui.objects.health import (
     enabled_health_check,
@@ -164,8 +164,8 @@ def awaited_by(task: Task, lookup: RecordLookup) -> str:
     if task.desired_state is TaskState.READY and task.status.state <= TaskState.READY:
         service = lookup.service(task.service_name)
         return _list_conditions(unmet_dependencies(service.awaited, lookup)) if service is not None else ""
-    if waits_for_volume(task) and cause_of(task.status) == TaskCause.AWAITS_VOLUME:
-        return detail_of(task.status)
+    if waits_for_volume(task) and task.status.cause == TaskCause.AWAITS_VOLUME:
+        return task.status.detail
     return ""
 
 
@@ -206,7 +206,7 @@ def _is_alive(task: Task, lookup: RecordLookup) -> bool:
     """Whether the task has not ended and is not about to: it should run, and its node is up and not stopping."""
     node = lookup.node(task.node_id)
     is_node_up = node is not None and node.status.state is not NodeState.DOWN
-    is_staying = task.desired_state is TaskState.RUNNING and cause_of(task.status) != TaskCause.NODE_STOPPING
+    is_staying = task.desired_state is TaskState.RUNNING and task.status.cause != TaskCause.NODE_STOPPING
     return is_node_up and is_staying and not task.status.state.is_terminal
 
 

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 import attrs
 from msgspec import Struct
 
-from swarmtui.objects.causes import cause_of
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
@@ -111,7 +110,7 @@ def seconds_in_state(task: Task, now: float) -> float:
 
 def is_unhealthy(task: Task) -> bool:
     """Whether the task is unhealthy but still running."""
-    return not task.status.state.is_terminal and cause_of(task.status) in (TaskCause.CHECK_FAILED, TaskCause.OUTAGE)
+    return not task.status.state.is_terminal and task.status.cause in (TaskCause.CHECK_FAILED, TaskCause.OUTAGE)
 
 
 def awaits_trial(task: Task) -> bool:
@@ -130,7 +129,7 @@ def is_paused(task: Task) -> bool:
 
 def fails_health_check(task: Task) -> bool:
     """Whether the task is unhealthy because of its own check, and not because the engine is unreachable."""
-    return is_unhealthy(task) and cause_of(task.status) == TaskCause.CHECK_FAILED
+    return is_unhealthy(task) and task.status.cause == TaskCause.CHECK_FAILED
 
 
 def checks_task_port(health: HealthConfig | None) -> bool:

@@ -21,7 +21,7 @@ from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.health.troubles import Trouble, TroubleKind, missing_cause
 from swarmtui.health.update_progress import task_generations, update_progress
 from swarmtui.health.verdict import ServiceVerdict, find_swarm_notes, find_troubles, judge_service
-from swarmtui.objects.causes import brief_error, cause_of, detail_of, runs_step
+from swarmtui.objects.causes import brief_error, runs_step
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
 from swarmtui.objects.dependencies import make_lookup, names_to_complete, why_not_running
 from swarmtui.objects.health import is_paused
@@ -225,8 +225,8 @@ def _add_failing_check_to_row(row: ServiceRow, tasks: Sequence[Task]) -> Service
     if row.update is None or row.update.cause:
         return row
     for task in tasks:
-        is_awaited = task.desired_state is TaskState.RUNNING and cause_of(task.status) == TaskCause.AWAITS_HEALTH
-        if is_awaited and (failure := detail_of(task.status)):
+        is_awaited = task.desired_state is TaskState.RUNNING and task.status.cause == TaskCause.AWAITS_HEALTH
+        if is_awaited and (failure := task.status.detail):
             return attrs.evolve(row, text=f"{row.update.summary}: failing health check: {failure}")
     return row
 
@@ -266,7 +266,7 @@ def _add_trouble_to_row(row: ServiceRow, verdict: ServiceVerdict, trouble: Troub
         if update is not None and service.update_status is not None and trouble.kind is TroubleKind.PAUSED:
             causes = [update.cause]
             if not service.update_status.failure:  # a known failure already has its cause
-                causes.append(missing_cause(service, service.update_status.message, verdict.convergence))
+                causes.append(missing_cause(service, service.update_status, verdict.convergence))
             update = replace(update, cause=_with_brief_errors(": ".join(filter(None, causes)), service, tasks))
             text = update.text
         advice = as_console_advice("; ".join(filter(None, (row.instead_of_rollback, end_advice(verdict.slots)))))

@@ -5,7 +5,6 @@ from collections.abc import Iterable
 
 from msgspec import Struct
 
-from swarmtui.objects.causes import cause_of
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import crash_loop_ends_at
@@ -59,9 +58,9 @@ def _failure_of(slot: SlotAccount) -> SlotFailure | None:
 
 def _describe_end(task: Task) -> str:
     status = task.status
-    if cause_of(status) == TaskCause.CHECK_FAILED:
+    if status.cause == TaskCause.CHECK_FAILED:
         return "unhealthy"
     if status.ended_by_user:
         return "killed" if status.exit_code else "stopped"
-    has_run = status.exit_code is not None and cause_of(status) != TaskCause.NOT_STARTED
+    has_run = status.exit_code is not None and status.cause != TaskCause.NOT_STARTED
     return f"exit {status.exit_code}" if has_run else "no start"

@@ -1,6 +1,5 @@
 """Finds the slow-motion factor in the host's report."""
 
-from swarmtui.objects import older_wording
 from swarmtui.objects.faults.fault_kinds import FaultKind
 from swarmtui.wire.host_calls import HostReport
 
@@ -9,6 +8,6 @@ def slow_motion_factor(host: HostReport | None) -> float:
     """Return how many times slower than normal the cluster runs."""
     faults = () if host is None else host.faults
     for fault in faults:
-        if fault.kind == FaultKind.PACE:
-            return fault.pace or older_wording.slow_motion_factor(fault.text)
+        if fault.kind == FaultKind.PACE and fault.pace:
+            return fault.pace
     return 1.0

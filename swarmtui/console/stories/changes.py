@@ -23,10 +23,9 @@ from swarmtui.console.stories.task_facts import SHUTDOWN, end_reports, is_stop, 
 from swarmtui.console.stories.task_steps import follow_one, stop_step, with_earlier_tasks
 from swarmtui.console.stories.turning_points import choose_steps
 from swarmtui.console.stories.update_steps import follow_update
-from swarmtui.explain.event_fields import is_spec_change, new_availability
+from swarmtui.explain.event_fields import change_without_table, is_spec_change, new_availability
 from swarmtui.explain.explanation import join_names
 from swarmtui.health.managers.quorum import QuorumHealth
-from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import (
     RecordChange,
@@ -60,7 +59,7 @@ def _story(
 def change_story(change: Event, reports: Reports) -> Story:
     """Return the story of a committed change to a service or a node, and of the tasks that it led to."""
     kind = Kind.CHANGE
-    action = older_wording.without_table(change.text, change.kind)
+    action = change_without_table(change)
     subject = action
     reason = ""
     scene = Scene()

@@ -15,12 +15,10 @@ from swarmtui.console.stories.rollouts import Order, Rollout, Slot, changes_of, 
 from swarmtui.console.stories.story import FollowedTask, Kind, Phase, Scene, ShownTask, Step, TaskStage
 from swarmtui.console.stories.task_facts import NewTask, describe_end, is_failure, is_stop
 from swarmtui.console.stories.task_steps import TASKS_NAMED_MAX, crash_step, describe_nodes, progress_steps
-from swarmtui.explain.event_fields import new_update_state
+from swarmtui.explain.event_fields import new_update_state, update_message
 from swarmtui.explain.explanation import join_names
 from swarmtui.health.update_progress import Generation
-from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event
-from swarmtui.objects.events.data import recorded_brief
 from swarmtui.objects.states import UpdateState
 
 OUTCOMES = {
@@ -354,5 +352,5 @@ def _describe_slots(slots: Sequence[Slot]) -> str:
 
 
 def _quote(report_of_state: Event) -> str:
-    message = older_wording.update_message(recorded_brief(report_of_state) or report_of_state.text)
+    message = update_message(report_of_state)
     return f"The leader reported: “{message}”."

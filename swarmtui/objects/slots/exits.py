@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from msgspec import Struct
 
-from swarmtui.objects.causes import cause_of, explain_exit
+from swarmtui.objects.causes import explain_exit
 from swarmtui.objects.records import FailureStreak, Task
 from swarmtui.objects.slots.lifecycle import died_with_its_node, ended_by_itself, has_ended
 from swarmtui.objects.slots.outcomes import has_completed, has_exited_too_soon
@@ -43,7 +43,7 @@ def unrequested_exit(task: Task) -> TaskExit | None:
         failed=is_too_soon or status.state is not TaskState.COMPLETE,
         healthy_s=status.healthy_s,
         # A container can fail to start even after it was prepared.
-        ran=status.state is not TaskState.REJECTED and cause_of(status) != TaskCause.NOT_STARTED,
+        ran=status.state is not TaskState.REJECTED and status.cause != TaskCause.NOT_STARTED,
         by_user=status.ended_by_user,
     )
 

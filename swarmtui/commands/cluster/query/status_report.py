@@ -17,7 +17,6 @@ from swarmtui.health.notes import find_notes
 from swarmtui.health.polled_facts import polled_facts, with_troubles
 from swarmtui.health.problems import find_problems
 from swarmtui.health.verdict import ServiceVerdict
-from swarmtui.objects.causes import cause_of
 from swarmtui.objects.dependencies import make_lookup, waits_for_port, why_not_running
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.states import TaskCause
@@ -80,7 +79,7 @@ def _describe_waiting_services(
         if is_unhealthy(task) or waits_for_port(task):  # its service's problem says so
             continue
         if why := why_not_running(task, lookup):
-            verb = "is " if cause_of(task.status) == TaskCause.AWAITS_HEALTH else ""
+            verb = "is " if task.status.cause == TaskCause.AWAITS_HEALTH else ""
             waits.add(f"{task.service_name} {verb}{why}")
     lines = sorted(waits)
     if left_out := sorted(service.name for service in tables.services if service.left_out):

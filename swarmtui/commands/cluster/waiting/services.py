@@ -168,7 +168,7 @@ class UpdateOutcome:
         self._written_version = min(self._written_version, service.version)
         update = None if service.wants_none else current_update(service)  # no tasks, so no update can fail
         if update is not None and update.state.is_paused:
-            trouble = paused_update_trouble(service, update.message, verdict.convergence)
+            trouble = paused_update_trouble(service, update, verdict.convergence)
             raise CommandFailed(str(self.advise(trouble, verdict)))
         self.is_in_progress = update is not None
         status = service.update_status

@@ -8,7 +8,7 @@ from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProg
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.troubles import Trouble, explain_delay
-from swarmtui.objects.causes import cause_of, detail_of, runs_step
+from swarmtui.objects.causes import runs_step
 from swarmtui.objects.dependencies import RecordLookup, awaited_by, is_kept_ready, why_not_running
 from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.records import Service, Task
@@ -97,7 +97,7 @@ def service_line(
     wanted_tasks = [task for task in tasks if task.desired_state <= TaskState.RUNNING]
     pulling_task = None if quiet_pull else next(filter(_is_pulling, wanted_tasks), None)
     if pulling_task:
-        return ProgressLine(name, SlotMark.MOVING, "pulling", detail_of(pulling_task.status))
+        return ProgressLine(name, SlotMark.MOVING, "pulling", pulling_task.status.detail)
     if step_task := next((task for task in wanted_tasks if runs_step(task.status)), None):
         return ProgressLine(name, SlotMark.MOVING, f"running pre_start[{step_task.status.detail}]")
     wait_reason = explain_delay(service, convergence, quotes_program=False)  # a failed `up` ends with the output
@@ -118,7 +118,7 @@ def _has_just_ended(convergence: Convergence) -> bool:
 
 
 def _is_pulling(task: Task) -> bool:
-    return task.status.state is TaskState.PREPARING and cause_of(task.status) == TaskCause.PULLING
+    return task.status.state is TaskState.PREPARING and task.status.cause == TaskCause.PULLING
 
 
 def _is_making_plain_progress(task: Task) -> bool:
