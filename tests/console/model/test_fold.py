@@ -225,13 +225,13 @@ def test_replaced_tasks_on_a_paused_node_are_unknown_rather_than_stopping(observ
 
 def test_an_update_that_was_paused_says_so(observed) -> None:
     web = observed.model.records.records_of(Service)[-1]
-    message = "update paused due to failure of task web.1"
+    message = "update paused due to failure or early termination of task web.1: task: non-zero exit (1)"
     paused = attrs.evolve(web, update_status=UpdateStatus(UpdateState.PAUSED, message=message))
     observed.cluster.services = (paused,)
     observed.cluster.emit_records(reset=True)
     snapshot = observed.snapshot()
     assert str(snapshot.headline) == "web UPDATE PAUSED"
-    assert snapshot.service("web").text == "update paused at 5/5: due to failure of task web.1"
+    assert snapshot.service("web").text == "update paused at 5/5: web.1: exit 1"
 
 
 def test_a_service_whose_tasks_completed_is_complete(observed) -> None:

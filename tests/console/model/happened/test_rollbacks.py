@@ -10,17 +10,18 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import UpdateState
 from swarmtui.store.describe import describe
 
+FAILURE = "update rolled back due to failure or early termination of task web.1: task: non-zero exit (1)"
 STARTED = Service(
     id="s1", spec=ServiceSpec("web"), updated_at=10, update_status=UpdateStatus(UpdateState.ROLLBACK_STARTED, 10)
 )
 DONE = attrs.evolve(
-    STARTED, update_status=UpdateStatus(UpdateState.ROLLBACK_COMPLETED, 10, 12, "rollback completed: it failed")
+    STARTED, update_status=UpdateStatus(UpdateState.ROLLBACK_COMPLETED, 10, 12, f"rollback completed: {FAILURE}")
 )
 
 
 def test_the_banner_follows_a_rollback_and_then_goes_away():
     assert prefer_rollback_banner(None, [STARTED], 11).parts == ("web: rolling back to the previous version",)
-    assert prefer_rollback_banner(None, [DONE], 13).why == ("it failed",)
+    assert prefer_rollback_banner(None, [DONE], 13).why == ("update rolled back: web.1: exit 1",)
     assert prefer_rollback_banner(None, [DONE], 13 + ROLLBACK_SHOWN_S) is None
 
 
