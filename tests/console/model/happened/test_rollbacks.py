@@ -21,7 +21,7 @@ DONE = attrs.evolve(
 
 def test_the_banner_follows_a_rollback_and_then_goes_away():
     assert prefer_rollback_banner(None, [STARTED], 11).parts == ("web: rolling back to the previous version",)
-    assert prefer_rollback_banner(None, [DONE], 13).why == ("update rolled back: web.1: exit 1",)
+    assert prefer_rollback_banner(None, [DONE], 13).parts == ("web rolled back", "web.1: exit 1")
     assert prefer_rollback_banner(None, [DONE], 13 + ROLLBACK_SHOWN_S) is None
 
 
