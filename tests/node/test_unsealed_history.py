@@ -128,11 +128,10 @@ async def test_a_crash_at_any_change_of_a_file_loses_nothing_and_leaves_no_passw
             crashes.append((operation, files.copy(), set(acknowledged), marker.exists()))
 
     files.on_step = copy_disk
-    async with leading_manager(files, tmp_path, SEALER) as manager:
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(manager.history.run)
-            await manager.create_config("during-upgrade")
-            acknowledged.add("during-upgrade")
+    async with leading_manager(files, tmp_path, SEALER) as manager, trio.open_nursery() as nursery:
+        nursery.start_soon(manager.history.run)
+        await manager.create_config("during-upgrade")
+        acknowledged.add("during-upgrade")
     copy_disk("end")
     assert {operation for operation, *_ in crashes} == CHANGES
     assert marker.exists()
