@@ -107,7 +107,7 @@ async def press_write(console: Console, colour: str) -> None:
 
 async def draw_messages(real: RealCluster) -> None:
     """Press the keys of the README's table, up to the row that mentions the picture."""
-    async with console_of(real, (100, 30)) as console:
+    async with console_of(real, (120, 42)) as console:
         leader = console.snapshot.leadership.name
         await console.pilot.press("f")
         await console.until("the diagram", lambda _: "heartbeats" in screen_text(console.app))
@@ -116,7 +116,7 @@ async def draw_messages(real: RealCluster) -> None:
         await console.until("a new leader", lambda picture: picture.leadership.name not in ("", leader))
         await console.pilot.pause(2)
         await press_write(console, "green")
-        await console.pilot.pause(1.5)
+        await console.pilot.pause(3)
         screenshot(console.app).save(IMAGES / "messages.png", optimize=True)
 
 
