@@ -103,6 +103,7 @@ def run(
     if parsed.docker:  # ask for confirmation even if standard output is a pipe
         can_ask = sys.stdin.isatty() and sys.stderr.isatty()
     context.confirm = _confirm if can_ask else None
+    context.ask = _ask if can_ask else None
     try:
         with command_pipes(command, context.out):
             code = _run_in_trio(command, context, arguments, when_done)
@@ -225,6 +226,10 @@ def _read_standard_input(limit: int) -> bytes:
 
 def _confirm(question: str) -> bool:
     """Ask a yes-or-no question on the terminal. Anything but yes, including end-of-file, means no."""
-    sys.stderr.write(f"{question} [y/N] ")
+    return _ask(f"{question} [y/N]").lower() in ("y", "yes")
+
+
+def _ask(question: str) -> str:
+    sys.stderr.write(f"{question} ")
     sys.stderr.flush()
-    return sys.stdin.readline().strip().lower() in ("y", "yes")
+    return sys.stdin.readline().strip()

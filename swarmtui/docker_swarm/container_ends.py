@@ -18,6 +18,7 @@ from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
 from swarmtui.docker_swarm.failover import Failover
 from swarmtui.docker_swarm.fields import parse_time
 from swarmtui.engine.oom_events import OOM_EVENT_TIMEOUT_S, is_oom_event, oom_event_filter
+from swarmtui.health.swarm_migration import disables_health_check
 from swarmtui.objects.health import HealthTiming
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskCause, TaskState
@@ -158,11 +159,17 @@ def has_exited(task: Task) -> bool:
     return status.state in states and bool(status.container_id) and status.cause != TaskCause.NOT_STARTED
 
 
+def is_worth_inspecting(task: Task) -> bool:
+    """Whether the task has exited, or is a job's run that Docker may have stopped for its health check."""
+    is_complete = task.status.state is TaskState.COMPLETE and bool(task.status.container_id)
+    return has_exited(task) or (is_complete and not disables_health_check(task))
+
+
 def _latest_exits(tasks: Iterable[Task]) -> list[Task]:
     """Return the last few tasks of each service that have exited, newest first."""
     counts = Counter[str]()
     latest = []
-    for task in sorted(filter(has_exited, tasks), key=lambda task: task.status.timestamp, reverse=True):
+    for task in sorted(filter(is_worth_inspecting, tasks), key=lambda task: task.status.timestamp, reverse=True):
         counts[task.service_id] += 1
         if counts[task.service_id] <= TASKS_PER_SERVICE_MAX:
             latest.append(task)

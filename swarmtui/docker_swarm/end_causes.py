@@ -1,7 +1,6 @@
 """Adds what `container_ends` has learnt to the records of ended tasks, so that all who show a task's error show it.
 
-A task gets the cause in its `error`, as on a local cluster, and the next step in its `advice`. Its state stays, so no
-status word changes.
+A task gets the cause in its `error`, as on a local cluster, and the next step in its `advice`. Its state stays.
 """
 
 import shlex
@@ -9,7 +8,14 @@ from collections.abc import Iterator
 
 import attrs
 
-from swarmtui.docker_swarm.container_ends import KILLED, ContainerEnd, ContainerEnds, FailedCheck, has_exited
+from swarmtui.docker_swarm.container_ends import (
+    KILLED,
+    ContainerEnd,
+    ContainerEnds,
+    FailedCheck,
+    has_exited,
+    is_worth_inspecting,
+)
 from swarmtui.docker_swarm.records import with_update_failure
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.objects.health import enabled_health_check
@@ -27,10 +33,10 @@ def with_end_causes(snapshot: Snapshot, ends: ContainerEnds) -> Snapshot:
     engines = ends.engines
     unnamed_nodes = {node.id: node.name for node in ready_nodes if node.id not in engines}
     changed = {}
-    for task in filter(has_exited, snapshot.tasks):
+    for task in filter(is_worth_inspecting, snapshot.tasks):
         if end := ends.answers.get(task.id):
             changed[task.id] = with_container_end(task, end)
-        elif task.node_id in unnamed_nodes and may_hide_cause(task):
+        elif task.node_id in unnamed_nodes and has_exited(task) and may_hide_cause(task):
             advice = f"a context for {unnamed_nodes[task.node_id]} in --docker would tell why it ended"
             status = attrs.evolve(task.status, advice=f"{advice}; {_output_advice(task)}")
             changed[task.id] = attrs.evolve(task, status=status)
@@ -56,6 +62,8 @@ def with_container_end(task: Task, end: ContainerEnd) -> Task:
     status = attrs.evolve(task.status, error=error, advice="; ".join(advice for _, advice in findings))
     if task.status.cause == TaskCause.EXITED:
         status = attrs.evolve(status, cause=TaskCause.EXITED.value, detail=why)
+    elif end.failed_check and task.status.state is TaskState.COMPLETE:
+        status = attrs.evolve(status, cause=TaskCause.CHECK_FAILED.value, detail=why)
     return attrs.evolve(task, status=status)
 
 

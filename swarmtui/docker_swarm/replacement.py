@@ -1,6 +1,9 @@
 """Predicts which tasks Docker replaces when a service is updated, by the rule of swarmkit's `IsTaskDirty`.
 
 The new spec is compared with each task's own spec, because after a paused update the tasks have different specs.
+
+Docker keeps a task whose placement differs from its service's, or whose registry login does, but not one that differs
+in both. The API shows no login, so the fate of such a task cannot be predicted.
 """
 
 import enum
@@ -9,9 +12,12 @@ from typing import Any
 
 import attrs
 
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import Placement
+
+UNCERTAIN_REPLACEMENT = "a task is replaced if the registry login has been renewed since it started"
 
 
 class Replacement(enum.StrEnum):
@@ -28,6 +34,7 @@ class CurrentTask:
     template: Mapping[str, Any] = attrs.field(repr=False)
     endpoint: Mapping[str, Any] | None
     node: Node | None
+    may_have_older_login: bool = False
 
 
 def predict_replacement(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -> Replacement:
@@ -35,9 +42,29 @@ def predict_replacement(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -
     if any(mode.endswith("Job") for mode in spec["Mode"]):
         return Replacement.JOB
     replaced_count = sum(_needs_replacement(task, spec) for task in tasks)
-    if not replaced_count or spec["Mode"].get("Replicated") == {"Replicas": 0}:
+    if not replaced_count or _is_stopped(spec):
         return Replacement.NONE
     return Replacement.ALL if replaced_count == len(tasks) else Replacement.SOME
+
+
+def depends_on_login(spec: Mapping[str, Any], task: CurrentTask) -> bool:
+    """Whether an update to `spec` keeps the task only if that has the same registry login as the service will have."""
+    is_kept = predict_replacement(spec, [task]) is Replacement.NONE and not _is_stopped(spec)
+    return is_kept and _differs_only_in_placement(task.template, spec["TaskTemplate"])
+
+
+def may_have_older_login(task: Mapping[str, Any], service: Mapping[str, Any]) -> bool:
+    """Whether the service has been written since the task was created. Both are Docker's JSON."""
+    fields = JsonFields(service)
+    if "PreviousSpec" not in fields and "UpdateStatus" not in fields:
+        return False
+    # Every write clears the status of the update. `UpdatedAt` is later, because the end of the update sets it too.
+    written_at = fields["UpdateStatus"].time("StartedAt") or fields.time("UpdatedAt")
+    return JsonFields(task).time("CreatedAt") < written_at
+
+
+def _is_stopped(spec: Mapping[str, Any]) -> bool:
+    return bool(spec["Mode"].get("Replicated") == {"Replicas": 0})
 
 
 def may_keep_old_ports(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -> bool:

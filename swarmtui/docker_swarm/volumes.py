@@ -1,41 +1,18 @@
 """Asks the engines of the named contexts about their volumes and images. A swarm's managers know nothing about them."""
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 
 import trio
-from msgspec import Struct
 
 from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.engine import SwarmEngine
-from swarmtui.docker_swarm.errors import NoSwarmLeader, NotAManager, SwarmError
+from swarmtui.docker_swarm.errors import NoSwarmLeader, NotAManager, SwarmError, SwarmRefused
 from swarmtui.docker_swarm.fields import JsonFields
-from swarmtui.objects.records import Task
+from swarmtui.objects.local_volumes import VolumeCopy
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 ANSWER_LIMIT_S = 5.0
-
-
-class VolumeCopy(Struct, frozen=True):
-    """A volume as one node has it. `options` may hold credentials, and must not be shown."""
-
-    driver: str = "local"
-    options: Mapping[str, str] = {}
-
-    @property
-    def bound_directory(self) -> str:
-        """The node's directory, if the volume is only a name for one."""
-        is_bind = not {"bind", "rbind"}.isdisjoint(self.options.get("o", "").split(","))
-        return self.options.get("device", "") if is_bind else ""
-
-    @property
-    def is_local(self) -> bool:
-        """Whether its data is on that node's own disks. Another driver or a network file system may share it."""
-        if self.driver != "local" or self.options.get("type") == "tmpfs":
-            return False
-        device = self.options.get("device", "")
-        return not device or device.startswith("/dev/") or bool(self.bound_directory)
 
 
 NodeVolumes = Mapping[str, Mapping[str, VolumeCopy]]
@@ -66,22 +43,23 @@ async def read_node_volumes(swarm: DockerSwarm, names: Collection[str]) -> NodeV
     return found
 
 
-async def read_image_volumes(swarm: DockerSwarm, tasks: Iterable[Task]) -> dict[str, list[str]]:
-    """Return the paths that the tasks' images declare with VOLUME, for each image that a context's node has."""
-    node_ids = defaultdict(set)
-    for task in tasks:
-        node_ids[task.spec.container_spec.image].add(task.node_id)
+async def read_image_volumes(swarm: DockerSwarm, images: Mapping[str, Collection[str]]) -> dict[str, list[str]]:
+    """Return the paths that each image declares with VOLUME, if a context's node has it. It raises no SwarmError.
+
+    `images` has the IDs of the nodes that run each image. Those come first, because a tag may differ between nodes.
+    """
     found: dict[str, list[str]] = {}
-
-    async def ask(image: str) -> None:
-        engines = (engine for engine in swarm.engines if engine.info.node_id in {*node_ids[image], swarm.node_id})
-        # The task's own node comes first, because the manager may have another image with that tag.
-        for engine in sorted(engines, key=lambda engine: engine.info.node_id not in node_ids[image]):
-            with trio.move_on_after(ANSWER_LIMIT_S), suppress(SwarmError):
-                details = JsonFields(await engine.request_json("GET", f"/images/{image}/json"))
-                found[image] = list(details["Config"]["Volumes"].json)
-                return
-
-    for image in node_ids:
-        await ask(image)
+    engines = sorted(swarm.engines, key=lambda engine: engine.info.node_id != swarm.node_id)
+    for image, node_ids in images.items():
+        for engine in sorted(engines, key=lambda engine: engine.info.node_id not in node_ids):
+            try:
+                with trio.fail_after(ANSWER_LIMIT_S):
+                    details = JsonFields(await engine.request_json("GET", f"/images/{image}/json"))
+            except SwarmRefused:
+                continue
+            except SwarmError, trio.TooSlowError:
+                engines.remove(engine)  # it would cost as long for each image
+                continue
+            found[image] = list(details["Config"]["Volumes"].json)
+            break
     return found

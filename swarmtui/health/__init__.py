@@ -9,6 +9,7 @@ Callers bring the facts, which they get by polling, from event streams or from a
     swarm_advice   the next step for a service on a Docker swarm
     swarm_rollback whether a rollback on a Docker swarm leads to a version that works
     swarm_migration  whether Docker has stopped a migration, or lost a job with its node
+    swarm_volumes  whether a service on a Docker swarm has left the node with its data, may do so, or waits for it
     one_off        the words for the service of a one-off command on a Docker swarm
     stopped_steps  whether another command has ended a service's `pre_start` steps
     slot_text      one slot's `slot_progress`, in words

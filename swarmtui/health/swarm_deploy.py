@@ -99,7 +99,7 @@ class DeployedService:
 
     def tasks_to_inspect(self, verdict: ServiceVerdict) -> list[Task]:
         """Return the tasks that may be dead servers or stopped migrations, and have not been inspected yet."""
-        tasks = last_checked_runs(verdict) if self.is_migration else _exited_servers(verdict)
+        tasks = last_checked_runs(verdict.service, verdict.tasks) if self.is_migration else _exited_servers(verdict)
         return [task for task in tasks if task.id not in self._inspected_ids]
 
     def tasks_of_release(self, verdict: ServiceVerdict) -> list[Task]:
@@ -152,7 +152,8 @@ class DeployedService:
     def _find_stopped_run(self, verdict: ServiceVerdict) -> Task | None:
         if not self.is_migration or is_rolled_back(verdict.service):
             return None
-        return next((task for task in last_checked_runs(verdict) if self._check_failures.get(task.id)), None)
+        last_runs = last_checked_runs(verdict.service, verdict.tasks)
+        return next((task for task in last_runs if self._check_failures.get(task.id)), None)
 
     @property
     def _is_falsely_complete(self) -> bool:

@@ -9,13 +9,13 @@ Docker does not replace a job's task if its node goes down, and lists it as runn
 from collections.abc import Iterable, Sequence
 
 from swarmtui.health.troubles import Trouble, TroubleKind, Wording
-from swarmtui.health.verdict import ServiceVerdict, newest_tasks
 from swarmtui.objects.health import CheckKind
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.migrations import is_migration
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.slots.lifecycle import has_ended
-from swarmtui.objects.states import NodeState
+from swarmtui.objects.slots.lifecycle import has_ended, newest_tasks
+from swarmtui.objects.states import NodeState, TaskCause, TaskState
 
 DISABLE_CHECK = "healthcheck: {disable: true}"
 STOPPED_FOR_CHECK = (
@@ -31,10 +31,21 @@ def disables_health_check(task: Task) -> bool:
     return check is not None and check.test[:1] == (CheckKind.NONE,)
 
 
-def last_checked_runs(verdict: ServiceVerdict) -> list[Task]:
+def last_checked_runs(service: Service, tasks: Iterable[Task]) -> list[Task]:
     """Return the task that has ended last in each slot, if it is up to date and may have had a health check."""
-    tasks = newest_tasks(filter(has_ended, verdict.tasks))
-    return [task for task in tasks if matches_spec(task, verdict.service) and not disables_health_check(task)]
+    last_runs = newest_tasks(filter(has_ended, tasks))
+    return [task for task in last_runs if matches_spec(task, service) and not disables_health_check(task)]
+
+
+def stopped_run_trouble(service: Service, tasks: Sequence[Task]) -> Trouble | None:
+    """Return a trouble if a migration's last run counts as complete, although its container shows a failed check."""
+    if not is_migration(service):
+        return None
+    for task in last_checked_runs(service, newest_tasks(tasks)):
+        if task.status.state is TaskState.COMPLETE and task.status.cause == TaskCause.CHECK_FAILED:
+            advice = f"{DISABLE_CHECK_ADVICE}, and deploy again"
+            return Trouble(service.name, TroubleKind.UNHEALTHY, STOPPED_FOR_CHECK, advice, Wording.NAMED)
+    return None
 
 
 def describe_unverified_runs(tasks: Sequence[Task], nodes: Iterable[Node]) -> str:

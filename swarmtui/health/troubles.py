@@ -26,6 +26,7 @@ from swarmtui.objects.updates import Phase, current_update, is_automatic_rollbac
 class TroubleKind(enum.Enum):
     """The kinds of trouble, worst first."""
 
+    WRONG_NODE = "wrong node"
     PAUSED = "update paused"
     CRASHING = "crashing"
     NOT_STARTING = "not starting"

@@ -17,6 +17,8 @@ from swarmtui.health.one_off import one_off_note
 from swarmtui.health.ports.troubles import must_listen_somewhere, port_troubles
 from swarmtui.health.stalled_update import stalled_update_trouble, unreported_update_note
 from swarmtui.health.swarm_advice import with_swarm_advice
+from swarmtui.health.swarm_migration import stopped_run_trouble
+from swarmtui.health.swarm_volumes import missing_pin_note, wrong_node_trouble
 from swarmtui.health.troubles import (
     Trouble,
     TroubleKind,
@@ -84,11 +86,6 @@ class ServiceVerdict(Struct, frozen=True):
         return [slot.final for slot in self.slots if slot.final is not None and slot.has_ended and not slot.failure]
 
 
-def newest_tasks(tasks: Iterable[Task]) -> Iterable[Task]:
-    """Return the last task of each slot."""
-    return {task.name: task for task in sorted(tasks, key=lambda task: task.spec_version)}.values()
-
-
 def judge_service(
     service: Service,
     tasks: Iterable[Task],
@@ -130,6 +127,8 @@ def find_swarm_notes(verdicts: Iterable[ServiceVerdict], now: float) -> tuple[He
             continue
         if note := unreported_update_note(verdict.service, verdict.convergence, verdict.tasks, verdict.nodes, now):
             notes.append(note)
+        if note := missing_pin_note(verdict.service, verdict.tasks, verdict.nodes):
+            notes.append(note)
         task_notes = find_task_notes(verdict.service, verdict.convergence, now)
         notes += task_notes
         exit_note = last_exit_note(verdict.service, verdict.slots)
@@ -169,8 +168,19 @@ def find_troubles(
             trouble = with_swarm_advice(trouble, verdict.service, verdict.tasks, verdict.nodes, convergence)
         if trouble is not None:
             troubles.append(trouble)
-        if is_swarm and (stall := stalled_update_trouble(verdict.service, verdict.tasks, verdict.nodes, now)):
-            troubles.append(stall)
+        if is_swarm:
+            troubles += _find_swarm_troubles(verdict, now)
         if host is not None:
             troubles += port_troubles(host, verdict.service)
     return worst_first(troubles)
+
+
+def _find_swarm_troubles(verdict: ServiceVerdict, now: float) -> list[Trouble]:
+    """Return the troubles that Docker's own states do not show."""
+    service = verdict.service
+    troubles = (
+        wrong_node_trouble(service, verdict.tasks, verdict.nodes),
+        stopped_run_trouble(service, verdict.tasks),
+        stalled_update_trouble(service, verdict.tasks, verdict.nodes, now),
+    )
+    return list(filter(None, troubles))

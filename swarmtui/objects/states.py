@@ -161,7 +161,7 @@ class TaskCause(enum.StrEnum):
     AWAITS_PORT = "awaits-port"  # the dependency whose port another program holds
     AWAITS_COMMAND = "awaits-command"  # the dependency whose port it has waited for; only `up` or `start` ends the wait
     AWAITS_HOST = "awaits-host"  # the host has not said whether it holds the ports of the dependencies
-    CHECK_FAILED = "check-failed"  # while it still runs: the last failure of its health check
+    CHECK_FAILED = "check-failed"  # the last failure of its health check, while it runs or once that has ended it
     OUTAGE = "outage"  # the outside reason for which it is unhealthy, such as an unreachable engine
     NOT_STARTED = "not-started"  # it failed before its program ran
     RUNS_STEP = "runs-step"  # the position of its `pre_start` step, from 0

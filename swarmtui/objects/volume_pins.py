@@ -15,6 +15,8 @@ from swarmtui.objects.specs import ServiceSpec
 LABEL_PREFIX = "swarmtui.volume."
 LABEL_VALUE = "yes"
 MOVE_RUNBOOK = 'the runbook "Move a volume"'
+RESTORE_RUNBOOK = 'the runbook "Back up and restore a volume"'
+NODE_IDENTITIES = ("node.id", "node.hostname")
 
 
 def label_of(key: str) -> str:
@@ -48,6 +50,12 @@ def with_pins(constraints: Sequence[str], keys: Iterable[str]) -> list[str]:
     return [*constraints, *map(pin_of, sorted(missing))]
 
 
+def names_its_node(spec: ServiceSpec) -> bool:
+    """Whether its own constraints allow only one machine. A role or a label does not, since more nodes may get it."""
+    constraints = filter(None, map(parse_constraint, spec.task_template.placement.constraints))
+    return any(constraint.must_equal and constraint.key.lower() in NODE_IDENTITIES for constraint in constraints)
+
+
 def with_constraints(spec: ServiceSpec, constraints: Iterable[str]) -> ServiceSpec:
     placement = attrs.evolve(spec.task_template.placement, constraints=tuple(constraints))
     return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, placement=placement))
@@ -68,5 +76,22 @@ def with_volumes(node: Node, keys: Iterable[str]) -> Node:
     return attrs.evolve(node, spec=attrs.evolve(node.spec, labels=labels))
 
 
-def label_command(key: str, node_name: str = "NODE") -> str:
-    return f"swarmtui node update --label-add {label_of(key)}={LABEL_VALUE} {node_name}"
+def without_volumes(node: Node, keys: Iterable[str]) -> Node:
+    removed = set(map(label_of, keys))
+    labels = {label: value for label, value in node.spec.labels.items() if label not in removed}
+    return attrs.evolve(node, spec=attrs.evolve(node.spec, labels=labels))
+
+
+def label_command(*keys: str, node_name: str = "NODE") -> str:
+    options = " ".join(f"--label-add {label_of(key)}={LABEL_VALUE}" for key in keys)
+    return f"swarmtui node update {options} {node_name}"
+
+
+def unlabel_command(*keys: str, node_name: str) -> str:
+    options = " ".join(f"--label-rm {label_of(key)}" for key in keys)
+    return f"swarmtui node update {options} {node_name}"
+
+
+def pin_command(*keys: str, service_name: str) -> str:
+    options = " ".join(f"--constraint-add {pin_of(key)}" for key in keys)
+    return f"swarmtui service update {options} {service_name}"

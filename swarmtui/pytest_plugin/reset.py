@@ -11,12 +11,13 @@ import attrs
 from swarmtui.client import BlockingCluster, ClientError, Consistency, FaultMissedWarning, NoCluster, NoHost
 from swarmtui.client.errors import TryAgain
 from swarmtui.client.waiting import POLL_INTERVAL_S
-from swarmtui.health.verdict import ServiceVerdict, judge_service, newest_tasks
+from swarmtui.health.verdict import ServiceVerdict, judge_service
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.health import enabled_health_check, is_paused, is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.servers import is_server
 from swarmtui.objects.slots.crash_loops import list_exits
+from swarmtui.objects.slots.lifecycle import newest_tasks
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.wire.host_calls import Heal, Power

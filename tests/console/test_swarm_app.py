@@ -498,6 +498,22 @@ def test_an_update_stalls_by_time_alone_and_a_rejoined_manager_counts_once(conso
 
 
 @pytest.mark.slow
+def test_a_service_that_has_left_its_data_is_a_problem_with_a_way_back(console, fake_swarm):
+    template = fake_swarm.find("services", "shop_web")["Spec"]["TaskTemplate"]
+    template["ContainerSpec"]["Mounts"] = [{"Type": "volume", "Source": "rows", "Target": "/data"}]
+
+    async def scene(screen):
+        with fake_swarm.changed:
+            node = fake_swarm.find("nodes", "n1")
+            fake_swarm.update_node(node, node["Spec"] | {"Labels": {"swarmtui.volume.rows": "yes"}})
+        await screen.shows("WRONG NODE", "writes to a copy of volume rows")
+        await screen.press("end", "enter")
+        await screen.shows("next step     to return it to n1", "--constraint-add")
+
+    console(scene)
+
+
+@pytest.mark.slow
 def test_an_update_whose_status_docker_has_erased_gets_a_note(console, fake_swarm, monkeypatch):
     monkeypatch.setattr(stalled_update, "STALLED_AFTER_S", 0)
 

@@ -74,6 +74,7 @@ class FakeSwarmEngine(FakeState):
         self.api_version = "1.41"
         self.swarm_info: Json = {}
         self.volumes: list[Json] = []  # of this engine's node
+        self.images = {f"box:{tag}" for tag in range(4)}  # of this engine's node; they declare no VOLUME
         self.clock_ahead_s = 0.0  # of the time in /info
         self.intercept: Callable[[Request], tuple[int, Any] | None] = lambda _: None
         self.requests: list[Request] = []
@@ -137,6 +138,8 @@ class FakeSwarmEngine(FakeState):
                 return 500, {"message": NO_LEADER}
             case ["GET", "volumes"]:
                 return 200, {"Volumes": self.volumes}
+            case "GET", "images", name, "json" if name in self.images:
+                return 200, {"Config": {}}
             case ["GET", "networks"]:
                 return 200, self.networks
             case "GET", "nodes" | "services" | "tasks" | "secrets" | "configs" as table:

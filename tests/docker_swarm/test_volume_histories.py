@@ -2,9 +2,12 @@
 
 Each task first copies the rows that it finds to a directory of the test, which all nodes share. After each step that
 leaves the database running, the test adds a row. At first, the stack is that of `docker stack deploy`.
+`db` keeps its rows in a volume, and `files` in a bind mount that every node has. Only the manager has a context.
 """
 
 import random
+import re
+from functools import partial
 
 import pytest
 
@@ -16,6 +19,8 @@ from tests.support.real_engine.container_engine import why_unavailable
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())]
 
 REPORT = "cat /data/rows > /seen/.$TASK; mv /seen/.$TASK /seen/$TASK"
+
+WRITERS = ("app_db", "app_files")
 
 
 class History:
@@ -32,13 +37,14 @@ class History:
     def begin(self):
         """Start the database on its node, without a constraint that would keep it there."""
         self.seen.mkdir()
+        for node in self.swarm.nodes:
+            (self.operator.directory / node.name).mkdir()
         self.swarm.docker("swarm", "update", "--dispatcher-heartbeat=1s")
         others = [node.name for node in self.swarm.nodes if node is not self.home]
         for name in others:
             self.swarm.docker("node", "update", "--availability=pause", name)
         self.write_file(has_backup=False)
-        file = str(self.operator.directory / "compose.yaml")
-        self.swarm.docker("stack", "deploy", "--detach", "--resolve-image=never", "-c", file, "app")
+        self.deploy_with_docker()
         self.add_row()
         for name in others:
             self.swarm.docker("node", "update", "--availability=active", name)
@@ -55,7 +61,8 @@ class History:
             script = f"{REPORT}; {command}".replace("$", "$$")
             return box(script, settings, volumes=[mount, f"{self.seen}:/seen"], environment=variables)
 
-        services = {"db": service("rows:/data", then)}
+        directory = f"{self.operator.directory}/{{{{.Node.Hostname}}}}"  # the nodes share one file system
+        services = {"db": service("rows:/data", then), "files": service(f"{directory}:/data", "exec sleep 1000")}
         if has_backup:
             services["backup"] = service("rows:/data:ro", "exec sleep 1000")
         self.operator.write(services, volumes={"rows": {}})
@@ -65,15 +72,19 @@ class History:
     def deploy_file(self, *words, expect=0):
         self.operator.deploy("--resolve-image=never", *words, "app", expect=expect)
 
+    def deploy_with_docker(self):
+        file = str(self.operator.directory / "compose.yaml")
+        self.swarm.docker("stack", "deploy", "--detach", "--resolve-image=never", "-c", file, "app")
+
     def change(self, line):
         return self.operator.type(f"--write {line}")
 
-    def find_container(self):
-        """Return the node and the container of the database, once every task that should run has reported."""
+    def find_container(self, service_name):
+        """Return the node and the container of the service, once every task that should run has reported."""
         tasks = [task for task in self.swarm.get("/tasks") if task["DesiredState"] in ("ready", "running")]
         if not all(task["Status"]["State"] == "running" and (self.seen / task["ID"]).exists() for task in tasks):
             return None
-        service = self.swarm.get("/services/app_db")
+        service = self.swarm.get(f"/services/{service_name}")
         for task in tasks:
             if task["Spec"]["ContainerSpec"] == service["Spec"]["TaskTemplate"]["ContainerSpec"]:
                 name = self.swarm.get(f"/nodes/{task['NodeID']}")["Description"]["Hostname"]
@@ -82,12 +93,13 @@ class History:
         return None
 
     def add_row(self):
-        node, container = eventually(self.find_container, "the database")
+        found = [eventually(partial(self.find_container, name), name) for name in WRITERS]
         self.judge_new_tasks()
         row = f"row-{len(self.rows)}"
         self.rows.append(row)
-        rows = node.docker("exec", container, "sh", "-c", f"echo {row} >> /data/rows; cat /data/rows")
-        assert (node.name, rows.split()) == (self.home.name, self.rows)
+        for node, container in found:
+            rows = node.docker("exec", container, "sh", "-c", f"echo {row} >> /data/rows; cat /data/rows")
+            assert (node.name, rows.split()) == (self.home.name, self.rows)
 
     def judge_new_tasks(self):
         """A task that has started during a step must have every row, except one that is added while it starts."""
@@ -111,15 +123,25 @@ class History:
         self.deploy_file(expect=1)
 
     def scale(self):
-        self.change("scale app_db=0")
-        self.change(f"scale app_db={self.random.choice((1, 2))}")
+        self.change("scale app_db=0 app_files=0")
+        self.change(f"scale app_db={self.random.choice((1, 2))} app_files=1")
 
     def drain(self):
         self.change(f"drain --detach=false {self.home.name}")
         self.operator.wait_for_status(f"app_db: waits for {self.home.name}, which has its volume app_rows")
         self.change(f"activate {self.home.name}")
 
+    def drop_pins(self):
+        """The file is first deployed with its pins, so that the docker command replaces no task."""
+        self.deploy()
+        self.add_row()
+        self.deploy_with_docker()
+        status = self.operator.type("status")
+        assert all(f"{name}: no constraint keeps it" in status for name in WRITERS)
+
     def kill_node(self):
+        for command in re.findall("to pin it, use: (.*)", self.operator.type("status")):
+            self.operator.paste(command)
         self.home.kill()
         self.operator.wait_for_status(f"app_db: waits for {self.home.name}, which has its volume app_rows and is down")
         self.home.start()
@@ -141,6 +163,7 @@ class History:
             self.scale,
             self.drain,
             self.remove_stack,
+            self.drop_pins,
         ]
         self.random.shuffle(steps)
         for step in (self.kill_node, self.run):

@@ -21,7 +21,7 @@ from swarmtui.commands.docker_swarm.moves import (
     running_job_warnings,
     without_jobs_on,
 )
-from swarmtui.commands.docker_swarm.node_pins import NodePins, pin_before_node_change
+from swarmtui.commands.docker_swarm.node_pins import NodePins, plan_node_pins
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import retry_through_outages, wait_until
@@ -150,7 +150,7 @@ async def _change_nodes(
                 f"the context {context.swarm.context} will stop working, because it points to a demoted node"
             )
         changed_nodes = [_node_after(changes[name], view) for name in names]
-        pins = await pin_before_node_change(context.swarm, changed_nodes)
+        pins = await plan_node_pins(context.swarm, changed_nodes)
         warnings += review_hazards(context, arguments, pins.findings.hazards)
         warnings += pins.findings.warnings
         await confirm(
@@ -203,7 +203,7 @@ def _node_after(change: SwarmChange, view: TargetView) -> Node:
 
 def _describe_effects(values: Values, changed_nodes: Sequence[Node], pins: NodePins, view: TargetView) -> list[str]:
     view = pins.applied_to(view)
-    changed_nodes = pins.pins.labelled(changed_nodes)
+    changed_nodes = pins.plan.labelled(changed_nodes)
     names = [node.name for node in changed_nodes]
     _check_role_change(values, names, view)  # a manager may have failed during the prompt
     lines = []

@@ -11,7 +11,6 @@ from swarmtui.commands.cluster.query.stacks import empty_stack_error
 from swarmtui.commands.cluster.query.targets import find_service
 from swarmtui.commands.cluster.query.views import fetch
 from swarmtui.commands.docker_swarm.confirmation import confirm
-from swarmtui.commands.docker_swarm.volumes.mounts import volumes_to_pin
 from swarmtui.commands.docker_swarm.volumes.pins import PinPlan, plan_pins
 from swarmtui.commands.docker_swarm.volumes.survey import survey_volumes
 from swarmtui.commands.docker_swarm.volumes.writing import write_labels
@@ -25,6 +24,7 @@ from swarmtui.docker_swarm.client import filters
 from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.docker_swarm.records import read_task_state
 from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.local_volumes import local_volumes
 from swarmtui.objects.one_off import ONE_OFF_STACK_LABEL
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import STACK_LABEL
@@ -75,7 +75,7 @@ async def remove_stacks(context: Context, arguments: Arguments) -> None:
 
 async def _plan_labels(swarm: DockerSwarm, services: Iterable[Service]) -> PinPlan:
     """Find the nodes of the services' volumes, which stay. Afterwards, no task shows them."""
-    specs = [service.spec for service in services if volumes_to_pin(service.spec)]
+    specs = [service.spec for service in services if local_volumes(service.spec)]
     return plan_pins([], await survey_volumes(swarm, specs), former=specs) if specs else PinPlan()
 
 

@@ -5,9 +5,9 @@ from collections.abc import Mapping, Sequence
 import attrs
 
 from swarmtui.commands.docker_swarm.deploy.diff import diff_service, read_deployed_stack
-from swarmtui.commands.docker_swarm.volumes.mounts import volumes_to_pin
+from swarmtui.commands.docker_swarm.volumes.images import review_losses
 from swarmtui.commands.docker_swarm.volumes.pins import Findings, PinPlan, TaskChange, plan_pins
-from swarmtui.commands.docker_swarm.volumes.survey import read_posted_spec, review_losses, survey_volumes
+from swarmtui.commands.docker_swarm.volumes.survey import read_posted_spec, survey_volumes
 from swarmtui.commands.docker_swarm.volumes.writing import (
     CONSTRAINTS,
     describe_pins,
@@ -19,6 +19,7 @@ from swarmtui.commands.docker_swarm.volumes.writing import (
 from swarmtui.commands.framework.context import Context
 from swarmtui.docker_swarm.changes import SwarmChange
 from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.replacement import UNCERTAIN_REPLACEMENT
 from swarmtui.objects.specs import ServiceSpec, replicas_of
 from swarmtui.objects.states import FailureAction
 from swarmtui.objects.volume_pins import pinned_key
@@ -56,13 +57,16 @@ async def pin_changes(
         pinned = _with_pins(change, spec, pins)
         task_change = await _predict(swarm, pinned, spec, pins, replaces_tasks=replaces_tasks)
         task_changes.append(task_change)
+        if task_change.uncertain:
+            findings.warnings.append(f"{change.name}: {UNCERTAIN_REPLACEMENT}")
         to_write[change.name] = pinned
         if not (keys := pins.missing_pins(spec)):
             continue
         findings.warnings.append(describe_pins(change.name, keys))
         if change.is_rollback:
             continue
-        if not _find_obsolete_pins(change, spec) and not await find_unpinnable(swarm, [change.seen]):
+        writes_constraints = CONSTRAINTS in change.values or _find_obsolete_pins(change, spec, pins)
+        if not writes_constraints and not await find_unpinnable(swarm, [change.seen]):
             lone_pins[change.name] = keys
             to_write[change.name] = change
         elif task_change.may_be_rolled_back:
@@ -72,8 +76,8 @@ async def pin_changes(
 
 
 def _with_pins(change: SwarmChange, spec: ServiceSpec, pins: PinPlan) -> SwarmChange:
-    """Return the change with the pins that its spec needs, and without those of the volumes that it exempts."""
-    obsolete = _find_obsolete_pins(change, spec)
+    """Return the change with the pins that its spec needs, and without those that it no longer needs."""
+    obsolete = _find_obsolete_pins(change, spec, pins)
     constraints = [text for text in pins.constraints_for(spec) if pinned_key(text) not in obsolete]
     if tuple(constraints) == spec.task_template.placement.constraints:
         return change
@@ -84,11 +88,11 @@ def _with_pins(change: SwarmChange, spec: ServiceSpec, pins: PinPlan) -> SwarmCh
     return change
 
 
-def _find_obsolete_pins(change: SwarmChange, spec: ServiceSpec) -> set[str]:
+def _find_obsolete_pins(change: SwarmChange, spec: ServiceSpec, pins: PinPlan) -> set[str]:
     if change.is_rollback:  # its pins belong to its own labels
         return set()
-    old_keys = {volume.key for volume in volumes_to_pin(read_posted_spec(change.seen["Spec"]))}
-    return old_keys.difference(volume.key for volume in volumes_to_pin(spec))
+    old_keys = {volume.key for volume in pins.survey.volumes_to_pin(read_posted_spec(change.seen["Spec"]))}
+    return old_keys.difference(volume.key for volume in pins.survey.volumes_to_pin(spec))
 
 
 async def _predict(
@@ -99,5 +103,11 @@ async def _predict(
         return TaskChange(spec, starts_tasks=replicas_of(spec.mode) != 0, ended=running)
     networks = [network["Target"] for network in change.new_spec["TaskTemplate"].get("Networks", ())]
     deployed = await read_deployed_stack(swarm, {change.name: change.seen}, networks, pins)
-    diff = diff_service(change.new_spec, deployed, ())
-    return TaskChange(spec, diff.starts_tasks, [task for task in running if task.id in diff.ended_task_ids])
+    diff = diff_service(change.new_spec, deployed, (), sends_login=bool(change.login))
+    return TaskChange(
+        spec,
+        diff.starts_tasks,
+        ended=[task for task in running if task.id in diff.ended_task_ids],
+        uncertain=[task for task in running if task.id in diff.uncertain_task_ids],
+        replaces_labels=change.is_rollback,
+    )

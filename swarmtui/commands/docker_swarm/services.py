@@ -41,6 +41,7 @@ from swarmtui.docker_swarm.redaction import redacted_error
 from swarmtui.engine.registry_login import image_registry
 from swarmtui.health.swarm_advice import rollback_refusal, rollback_warning
 from swarmtui.health.swarm_rollback import judge_rollback
+from swarmtui.objects.constraints import parse_constraint
 from swarmtui.objects.migrations import is_migration, may_be_migration
 from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Service
@@ -48,7 +49,7 @@ lazy from swarmtui.docker_swarm.client import DockerSwarm
 
 FORCE_UPDATE = ("TaskTemplate", "ForceUpdate")
 REPLICA_FIELDS = (("Mode", "Replicated", "Replicas"), ("Mode", "ReplicatedJob", "TotalCompletions"))
-API_OPTIONS = {"replicas", "force", "label_add", "label_rm"}
+API_OPTIONS = {"replicas", "force", "label_add", "label_rm", "constraint_add"}
 """Options of `service update` that swarmtui writes through the API itself."""
 CLI_OPTIONS = {"image", "env_add", "env_rm", "container_label_add", "container_label_rm"}
 """Options of `service update` whose values are passed to the docker command unchanged."""
@@ -181,6 +182,7 @@ async def update(context: Context, arguments: Arguments) -> None:
     change = with_labels(await _begin_change(context.swarm, service), arguments)
     if (replicas := arguments.get(REPLICAS)) is not None:
         change = _with_replicas(change, replicas)
+    change = _with_constraints(change, arguments.get_texts("constraint_add"))
     if arguments.get_flag("force"):
         change = _with_forced_update(change)
     cli_options = _docker_options(arguments, [name for name in options if name in CLI_OPTIONS], hide_values=True)
@@ -193,7 +195,7 @@ async def update(context: Context, arguments: Arguments) -> None:
             if warning:
                 context.out.show(Note(warning))
         details = [*change.describe(), *cli_options, *login_options]
-        pinned = await pin_changes(context.swarm, [change], replaces_tasks=bool(cli_options))
+        pinned = await pin_changes(context.swarm, [attrs.evolve(change, login=login)], replaces_tasks=bool(cli_options))
         change = pinned.changes[service.name]
         may_resume = bool(cli_options) or arguments.get_flag("force") or not (options or login)
         await confirm(
@@ -206,11 +208,12 @@ async def update(context: Context, arguments: Arguments) -> None:
         )
         await pinned.write_first(context)
         if cli_options:
-            words = [*_docker_options(arguments, options), *login_options, *_constraint_options(change)]
+            others = [name for name in options if name != "constraint_add"]
+            words = [*_docker_options(arguments, others), *login_options, *_constraint_options(change)]
             specs = [change.seen, {"Env": _option_values(arguments, "env_add")}]
             await run_docker(context, ("service", "update", "--detach", *words, service.id), specs=specs, quiet=True)
         else:  # the docker command would also sort the mounts, which replaces the tasks
-            await write_change(context, attrs.evolve(change, login=login))
+            await write_change(context, change)
     context.out.show(Line(arguments.get_text("service")))
     await wait_until_converged(context, arguments, [service.id], until_updated=is_needed)
 
@@ -277,6 +280,12 @@ def _with_replicas(change: SwarmChange, replicas: int) -> SwarmChange:
     raise CommandFailed(f"{change.name}: scale can only be used with replicated mode; it runs one task on every node")
 
 
+def _with_constraints(change: SwarmChange, added: Sequence[str]) -> SwarmChange:
+    old = change.old_value(CONSTRAINTS) or []
+    new = [text for text in dict.fromkeys(added) if parse_constraint(text) not in map(parse_constraint, old)]
+    return change.with_values({CONSTRAINTS: [*old, *new]}) if new else change
+
+
 def _with_forced_update(change: SwarmChange) -> SwarmChange:
     return change.with_values({FORCE_UPDATE: (change.old_value(FORCE_UPDATE) or 0) + 1})
 
@@ -302,7 +311,7 @@ async def _review_changes(
 
 
 def _constraint_options(change: SwarmChange) -> list[str]:
-    """Return the change's new and removed pins as options of the docker command."""
+    """Return the change's new and removed constraints as options of the docker command."""
     old = change.old_value(CONSTRAINTS) or []
     new = change.values.get(CONSTRAINTS, old)
     options = [f"--constraint-rm={text}" for text in old if text not in new]

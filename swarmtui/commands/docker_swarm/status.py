@@ -31,6 +31,7 @@ from swarmtui.health.troubles import Trouble
 from swarmtui.health.update_progress import task_generations, update_progress
 from swarmtui.health.verdict import ServiceVerdict, find_swarm_notes, judge_services
 from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.migrations import is_migration
 from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.util.natural_order import natural_sort_key
 
@@ -50,10 +51,11 @@ async def show(context: Context, arguments: Arguments) -> None:
 
 
 async def _with_causes_of_failures(swarm: DockerSwarm, snapshot: Snapshot) -> Snapshot:
-    """Ask the nodes why containers have ended, but only for the services that have a problem or a note."""
+    """Ask the nodes why containers have ended, but only for migrations and the services with a problem or a note."""
     verdicts = judge_services(snapshot.services, snapshot.tasks, snapshot.nodes)
     _, problems = judge_swarm(swarm, snapshot, verdicts)
     names = {problem.subject for problem in problems} | {note.subject for note in list_notes(swarm, snapshot, verdicts)}
+    names |= {service.name for service in snapshot.services if is_migration(service)}
     await swarm.container_ends.ask_about_new(task for task in snapshot.tasks if task.service_name in names)
     return with_end_causes(snapshot, swarm.container_ends)
 

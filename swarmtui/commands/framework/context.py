@@ -46,6 +46,7 @@ class Context:
     follow_up: FollowUp | None = None  # a command sets this, for example to open the console afterwards
     interrupted: str = ""  # the message to print if the user presses Ctrl-C now; a command updates it as it goes
     confirm: Callable[[str], bool] | None = None  # prompts the user; None when not interactive
+    ask: Callable[[str], str] | None = None  # reads a line after a question; None without a shell's terminal
     prints_cells: bool = False  # a listing is printed as a table, so its rows need no more than their cells
     stays_connected: bool = False  # the caller stays connected after the command, as the console does
     is_behind_console: bool = False  # the console has the terminal, so no program may write to it

@@ -1,5 +1,7 @@
 """Says where a task is in its life. Its observed state (`status.state`) and its desired state only ever increase."""
 
+from collections.abc import Iterable
+
 from swarmtui.objects.causes import was_evicted, was_lost_in_restart
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
@@ -35,3 +37,8 @@ def ended_by_itself(task: Task) -> bool:
 def creation_order(task: Task) -> tuple[int, str]:
     """Return a key that sorts tasks oldest first. A task's `spec_version` is set once, when it is created."""
     return (task.spec_version, task.id)
+
+
+def newest_tasks(tasks: Iterable[Task]) -> Iterable[Task]:
+    """Return the last task of each slot."""
+    return {task.name: task for task in sorted(tasks, key=lambda task: task.spec_version)}.values()

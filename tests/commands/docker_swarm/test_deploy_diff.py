@@ -23,6 +23,8 @@ def without_tags(text):
 @pytest.mark.any_user
 def test_a_dry_run_shows_the_whole_diff_and_writes_nothing(shell, fake_swarm):
     fake_swarm.add_service("shop_old", stack="shop")
+    for node in fake_swarm.nodes.values():
+        node["Spec"]["Labels"]["swarmtui.volume.shop_data"] = "yes"
     write_text(".env", "DB_PASSWORD=swordfish\n")
     write_text("web.env", "MODE=hunter2\n")
     write_text("token", "hunter2")

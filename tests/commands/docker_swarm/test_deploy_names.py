@@ -29,7 +29,8 @@ def test_the_stack_is_named_after_the_project_and_the_directorys_stack_is_left_a
     assert "to update the stack shop instead, run: stack deploy shop" in result.err
 
 
-def test_a_stack_on_the_command_line_is_the_projects_name(shell):
+def test_a_stack_on_the_command_line_is_the_projects_name(shell, fake_swarm):
+    next(iter(fake_swarm.nodes.values()))["Spec"]["Labels"]["swarmtui.volume.db-staging"] = "yes"
     write(DATA, volumes=NAMED)
     result = shell(f"{DRY_RUN} staging")
     assert "Mounts[/db].Source: db-staging\n" in result.out

@@ -5,10 +5,12 @@ from contextlib import nullcontext
 import pytest
 
 from swarmtui.commands.docker_swarm.deploy.exits import KnownValues
+from swarmtui.commands.docker_swarm.deploy.release import Release
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput, Note
 from swarmtui.docker_swarm.client import connect
+from swarmtui.docker_swarm.stored_spec import StoredForm
 
 pytestmark = pytest.mark.slow
 
@@ -43,6 +45,19 @@ async def test_a_timeout_is_a_problem_although_all_tasks_run(service, limit_s):
     service["UpdateStatus"] = {"State": "updating"}
     result, _ = await wait(limit_s, fails=True)
     assert (result["Healthy"], result["Headline"]) == (False, "shop_db UNFINISHED")
+
+
+async def test_a_release_is_said_to_be_out_if_only_an_unchanged_service_is_unhealthy(fake_swarm, service):
+    fake_swarm.add_service("shop_web", stack="shop")["Spec"]["UpdateConfig"] = {"Monitor": 1}
+    service["UpdateStatus"] = {"State": "paused", "Message": "update paused"}
+    fake_swarm.set_task(fake_swarm.tasks_of("shop_db")[0], "failed", "task: non-zero exit (1)")
+    services = {name: fake_swarm.find("services", name) for name in ("shop_db", "shop_web")}
+    specs = {name: stored["Spec"] for name, stored in services.items()}
+    release = Release(specs, services, StoredForm((1, 41), {}), unsent=["shop_db"])
+    async with connect("prod") as swarm:
+        watch = StackWatch(swarm, "shop", CollectedOutput(), KnownValues((), ()), quiet=True, release=release)
+        with pytest.raises(CommandFailed, match=r"the release of shop_web is out, but .* because of shop_db"):
+            await watch.wait(["shop_db", "shop_web"], 60)
 
 
 async def test_a_stall_is_named_as_the_cause_of_a_timeout(fake_swarm):

@@ -58,6 +58,29 @@ def test_status_gives_the_containers_cause_and_keeps_its_word(shell, fake_swarm,
     assert set(inspections(fake_swarm).values()) == {1}
 
 
+@pytest.mark.parametrize("mode", ["Replicated", "ReplicatedJob"])
+@pytest.mark.parametrize(("is_migration", "has_failed_check"), [(True, True), (True, False), (False, True)])
+def test_status_reports_a_migration_that_docker_has_stopped(shell, fake_swarm, mode, is_migration, has_failed_check):
+    service = fake_swarm.find("services", "solo")
+    (task,) = fake_swarm.tasks_of("solo")
+    for template in (service["Spec"]["TaskTemplate"], task["Spec"]):
+        template["RestartPolicy"] = {"Condition": "none"}
+    if mode == "ReplicatedJob":
+        service["Spec"]["Mode"] = {mode: {"MaxConcurrent": 1, "TotalCompletions": 1}}
+        service["JobStatus"] = {"JobIteration": {"Index": 0}}
+        task |= {"JobIteration": {"Index": 0}, "Slot": 0}
+    if is_migration:
+        service["Spec"]["Labels"]["swarmtui.migration"] = "true"
+    fake_swarm.set_task(task, "complete")
+    task["DesiredState"] = "complete" if mode == "ReplicatedJob" else "shutdown"
+    end_containers(fake_swarm, "solo", check_runs((1, "")) if has_failed_check else {})
+    (status,) = shell("status --format json").json
+    is_reported = is_migration and has_failed_check
+    assert ["may be half done" in problem["cause"] for problem in status["problems"]] == [True] * is_reported, status[
+        "problems"
+    ]
+
+
 def test_a_checks_output_is_left_to_a_docker_command(shell, fake_swarm, crashing):
     end_containers(fake_swarm, "solo", check_runs((7, "cannot log in with swordfish")))
     said = "".join(shell("status") + shell("status --format json"))

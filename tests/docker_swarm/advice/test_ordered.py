@@ -5,7 +5,7 @@ import signal
 
 import pytest
 
-from swarmtui.commands.docker_swarm.volumes.mounts import SHARED_LABEL
+from swarmtui.objects.local_volumes import SHARED_LABEL
 from tests.docker_swarm import projects
 from tests.docker_swarm.advice.following import Operator, eventually
 from tests.docker_swarm.projects import PASSWORD, REGISTRY, private_registry

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from swarmtui.objects.volume_pins import pin_of
 from tests.docker_swarm.advice.following import Operator, eventually
 from tests.docker_swarm.projects import box
 from tests.docker_swarm.real_swarm import real_swarm
@@ -54,7 +55,7 @@ def follow_runbook(operator, title, number=0, expect=0, **replacements):
     names = replacements | {"m1,m2,m3": "n1,n2,n3", "m2": "n2", "m3": "n3", "postgres:17-alpine": box()["image"]}
     for name, replacement in names.items():
         script = script.replace(name, replacement)
-    operator.paste(f"exec </dev/null\n{script}", expect=expect)
+    return operator.paste(f"exec </dev/null\n{script}", expect=expect)
 
 
 def assert_serves_row(operator, node):
@@ -65,20 +66,58 @@ def assert_serves_row(operator, node):
 
 def test_the_runbook_moves_a_volume_and_stops_at_one_that_has_files(operator, swarm):
     deploy_on_n3(operator)
+    operator.type("--write restart shop_db")
     follow_runbook(operator, "Move a volume")
     deploy(operator)
     assert_serves_row(operator, "n2")
-    follow_runbook(operator, "Move a volume", expect=1, **{"context m3": "context n2", "context m2": "context n3"})
+    back = {"context m3": "context n2", "context m2": "context n3"}
+    assert "the volume has files" in follow_runbook(operator, "Move a volume", expect=1, **back)
     operator.type("--write scale shop_db=1")
     assert_serves_row(operator, "n2")
+    follow_runbook(operator, "Move a volume", 1)
+    assert "shop_db" not in swarm.nodes[2].docker("volume", "ls")
 
 
-def test_the_runbook_restores_the_last_good_backup_on_another_node(operator):
+def test_the_runbook_restores_the_last_good_backup_on_another_node(operator, swarm):
     deploy_on_n3(operator)
     follow_runbook(operator, "Back up and restore a volume")
     follow_runbook(operator, "Back up and restore a volume", expect=1, **{"context m3": "context n1"})
-    follow_runbook(operator, "Back up and restore a volume", 1)
+    swarm.nodes[2].kill()
+    try:
+        assert 'the runbook "Back up and restore a volume"' in operator.wait_for_status("shop_db: waits for n3")
+        follow_runbook(operator, "Back up and restore a volume", 1)
+    finally:
+        swarm.nodes[2].start()
     assert_serves_row(operator, "n2")
+
+
+def test_the_runbook_restores_on_the_same_node_after_an_update(operator):
+    deploy_on_n3(operator)
+    follow_runbook(operator, "Back up and restore a volume")
+    operator.type("--write restart shop_db")
+    operator.type(f"--write exec shop_db touch {DATA}/.later")
+    follow_runbook(operator, "Back up and restore a volume", 2)
+    assert operator.type(f"--write exec shop_db ls -A {DATA}") == "rows\n"
+    assert_serves_row(operator, "n3")
+
+
+@pytest.mark.parametrize("is_returned", [True, False])
+def test_either_copy_can_be_chosen_after_docker_has_moved_a_database(operator, swarm, is_returned):
+    deploy_on_n3(operator)
+    swarm.docker("service", "update", "--detach", f"--constraint-rm={pin_of('shop_db')}", "shop_db")
+    swarm.docker("node", "update", "--availability=pause", "n1")
+    swarm.docker("node", "update", "--availability=drain", "n3")
+    status = operator.wait_for_status("shop_db WRONG NODE")
+    swarm.docker("node", "update", "--availability=active", "n3")
+    if is_returned:
+        operator.follow(status, "and keep both copies, use:")
+        assert_serves_row(operator, "n3")
+    else:
+        operator.follow(status, "label it with:")
+        operator.follow(status, "remove the other label with:")
+        operator.follow(operator.type("status"), "to pin it, use:")
+    operator.wait_for_status("HEALTHY")
+    assert all("shop_db" in node.docker("volume", "ls") for node in swarm.nodes[1:])
 
 
 def test_the_runbook_saves_the_data_of_an_anonymous_volume(operator):
@@ -102,7 +141,9 @@ def test_an_external_volume_is_found_by_the_advised_label_and_waits_for_its_node
     )
     with_manager_only = Operator(tmp_path, swarm, "n1")
     external = {"external": True, "name": "shop_db"}
-    with_manager_only.follow(deploy(with_manager_only, volume=external, expect=1), "is needed with:", NODE="n2")
+    with_manager_only.follow(
+        deploy(with_manager_only, volume=external, expect=1), "or that gets a new volume, with:", NODE="n2"
+    )
     deploy(with_manager_only, volume=external)
     operator.type("--write drain n2")
     operator.follow(operator.wait_for_status("waits for n2"), "allow its tasks with:")
@@ -110,14 +151,21 @@ def test_an_external_volume_is_found_by_the_advised_label_and_waits_for_its_node
     assert_serves_row(operator, "n2")
 
 
-@pytest.mark.parametrize(("lead", "moves"), [("to keep it there, use:", False), ("until the next deploy use:", True)])
-def test_each_choice_for_a_directory_lets_the_drain_go_ahead(operator, swarm, tmp_path, lead, moves):
+def test_a_deploy_pins_a_directory_to_the_node_on_which_docker_has_found_it(operator, swarm, tmp_path):
+    (tmp_path / "n3").mkdir()
+    swarm.docker("node", "update", "--availability=pause", "n1")  # a third rejection would end the deploy
+    said = deploy(operator, f"{tmp_path}/{{{{.Node.Hostname}}}}:{DATA}")
+    assert ":ro" in said
+    assert "label n3 with" in said
+    operator.type("--write drain --detach=false n3")
+    operator.wait_for_status("shop_db: waits for n3")
+
+
+def test_a_drain_keeps_a_service_with_its_directory_until_that_is_shared(operator, swarm, tmp_path):
     swarm.create_service("web", f"--mount=type=bind,source={tmp_path},target=/data")
     eventually(lambda: swarm.running_tasks("web"), "its task")
     node = swarm.docker("service", "ps", "--format={{.Node}}", "web")
-    operator.follow(operator.type(f"--write drain {node}", expect=1), lead)
     operator.type(f"--write drain --detach=false {node}")
-    if moves:
-        eventually(lambda: swarm.running_tasks("web"), "its new task")
-    else:
-        operator.wait_for_status(f"web: waits for {node}")
+    operator.wait_for_status(f"web: waits for {node}")
+    operator.type("--write service update --label-add swarmtui.shared-volumes=/data web")
+    eventually(lambda: swarm.running_tasks("web"), "its new task")

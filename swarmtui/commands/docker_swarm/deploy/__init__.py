@@ -11,6 +11,8 @@ checks         the settings that Docker would silently ignore
 secrets        the secrets and configs that a deploy creates
 migrations     the checks of migrations, and who has the new release after a failure
 volumes        the labels and constraints that keep services with their data
+naming         asks for the node of a volume that nothing shows
+first_tasks    records the nodes and images that only the new tasks show
 ports          the label that makes Docker apply new ports
 preview, diff  the specs that a deploy would post, and how they differ from the swarm's
 report         that diff as text and JSON

@@ -11,7 +11,14 @@ from swarmtui.commands.docker_swarm.volumes.pins import PinPlan
 from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.engine import version_numbers
 from swarmtui.docker_swarm.fields import JsonFields
-from swarmtui.docker_swarm.replacement import CurrentTask, Replacement, may_keep_old_ports, predict_replacement
+from swarmtui.docker_swarm.replacement import (
+    CurrentTask,
+    Replacement,
+    depends_on_login,
+    may_have_older_login,
+    may_keep_old_ports,
+    predict_replacement,
+)
 from swarmtui.docker_swarm.spec_diff import FieldChange, changed_fields
 from swarmtui.docker_swarm.spec_fields import field_name
 from swarmtui.docker_swarm.stored_spec import StoredForm
@@ -36,6 +43,7 @@ class ServiceDiff:
     keeps_old_ports: bool = False  # a task may be kept although its ports change; see `ports`
     is_scaled_up: bool = False
     ended_task_ids: frozenset[str] = frozenset()  # the tasks that are replaced, or all after a scale to 0
+    uncertain_task_ids: frozenset[str] = frozenset()  # those that are replaced if the registry login has been renewed
 
     @property
     def starts_tasks(self) -> bool:
@@ -87,7 +95,9 @@ async def _outdated_task_ids(swarm: DockerSwarm, services: Mapping[str, Json], t
     return {task["ID"] for task in tasks if task["ServiceID"] in ids} - {task["ID"] for task in up_to_date}
 
 
-def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str]) -> ServiceDiff:
+def diff_service(
+    posted: Json, deployed: Deployed, credentials: Collection[str], *, sends_login: bool = False
+) -> ServiceDiff:
     """Compare a posted spec with the deployed service, hiding `credentials` wherever they appear."""
     name = posted["Name"]
     new = deployed.form.stored_service(posted)
@@ -110,7 +120,19 @@ def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str])
         id for id, task in tasks_by_id.items() if is_stopped or predict_replacement(new, [task]) is Replacement.ALL
     )
     replacement = predict_replacement(new, tasks)
-    return ServiceDiff(name, tuple(fields), replacement, ignored_fields, keeps_old_ports, is_scaled_up, ended_ids)
+    uncertain_ids = frozenset(
+        id for id, task in tasks_by_id.items() if _is_uncertain(task, old, new, sends_login=sends_login)
+    )
+    return ServiceDiff(
+        name, tuple(fields), replacement, ignored_fields, keeps_old_ports, is_scaled_up, ended_ids, uncertain_ids
+    )
+
+
+def _is_uncertain(task: CurrentTask, old: Json, new: Json, *, sends_login: bool) -> bool:
+    if not depends_on_login(new, task):
+        return False
+    has_shown_same_login = depends_on_login(old, task)  # it has outlived such an update already
+    return sends_login or (task.may_have_older_login and not has_shown_same_login)
 
 
 def _replicas(spec: Json) -> int:
@@ -152,4 +174,5 @@ def _current_tasks(service: Json, deployed: Deployed) -> Iterator[tuple[str, Cur
         spec = service.get("PreviousSpec", {}) if task["ID"] in deployed.outdated_task_ids else service["Spec"]
         endpoint = deployed.form.stored_service({"EndpointSpec": spec.get("EndpointSpec")}).get("EndpointSpec")
         node = deployed.nodes.get(task.get("NodeID", ""))
-        yield task["ID"], CurrentTask(deployed.form.stored_task(task["Spec"]), endpoint, node)
+        template = deployed.form.stored_task(task["Spec"])
+        yield task["ID"], CurrentTask(template, endpoint, node, may_have_older_login(task, service))

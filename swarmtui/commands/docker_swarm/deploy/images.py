@@ -39,9 +39,14 @@ class Registries:
             self._logins[registry] = await find_login(image, self._environment)
         return self._logins[registry]
 
+    def has_found(self, image: str) -> bool:
+        """Whether a lookup has found the image, to which the docker command may have added a tag and a digest."""
+        answers = (self._answers.get(_with_tag(name)) for name in (image, image.partition("@")[0]))
+        return any(answer is not None and not isinstance(answer, Exception) for answer in answers)
+
     async def look_up_image(self, image: str) -> Any:
         """Return the image's digest and platforms. Raises SwarmRefused, or SwarmUnreachable without a response."""
-        tagged = image if ":" in image.rpartition("/")[2] else f"{image}:latest"
+        tagged = _with_tag(image)
         if tagged not in self._answers:
             header = (await self.get_login(image)).header
             headers = {"X-Registry-Auth": header} if header else {}
@@ -52,6 +57,10 @@ class Registries:
         if isinstance(answer := self._answers[tagged], Exception):
             raise answer
         return answer
+
+
+def _with_tag(image: str) -> str:
+    return image if ":" in image.rpartition("/")[2] else f"{image}:latest"
 
 
 async def check_images(plan: DeployPlan, swarm: DockerSwarm, built: Collection[str], registries: Registries) -> None:

@@ -8,6 +8,7 @@ import attrs
 from swarmtui.commands.docker_swarm.deploy.images import (
     Registries,
 )
+from swarmtui.commands.docker_swarm.deploy.naming import NodeNamer
 from swarmtui.commands.docker_swarm.deploy.translation import Translated
 from swarmtui.commands.framework.context import Context
 
@@ -20,3 +21,4 @@ class DeployInputs:
     project: Translated
     services: Mapping[str, Any]  # the unredacted JSON of all the swarm's services, by name
     registries: Registries
+    namer: NodeNamer

@@ -7,7 +7,6 @@ from msgspec.structs import replace
 
 from swarmtui.commands.docker_swarm.deploy.diff import Deployed, ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
-from swarmtui.commands.docker_swarm.volumes.mounts import local_volumes
 from swarmtui.docker_swarm.records import read_task_state
 from swarmtui.docker_swarm.replacement import Replacement
 from swarmtui.health.swarm_advice import KEEP_MIGRATION_ADVICE
@@ -15,6 +14,7 @@ from swarmtui.health.swarm_deploy import is_rolled_back
 from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.objects.local_volumes import local_volumes
 from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
 from swarmtui.project.export.dependencies import completion_dependencies
 from swarmtui.project.export.stack_file import SwarmFile

@@ -44,6 +44,7 @@ from swarmtui.commands.docker_swarm.deploy.migrations import (
     find_running_jobs,
     stopped_migration_warnings,
 )
+from swarmtui.commands.docker_swarm.deploy.naming import NodeNamer
 from swarmtui.commands.docker_swarm.deploy.plan import (
     DeployPlan,
 )
@@ -63,6 +64,7 @@ from swarmtui.commands.docker_swarm.deploy.translation import Translated
 from swarmtui.commands.docker_swarm.deploy.unchanged import find_unchanged, is_new_release
 from swarmtui.commands.docker_swarm.deploy.volumes import DeployPins, check_volumes
 from swarmtui.commands.docker_swarm.paused_updates import describe_resumption, find_failed_updates, resumption_hazard
+from swarmtui.commands.docker_swarm.volumes.images import has_digest
 from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -75,11 +77,16 @@ from swarmtui.health.stalled_update import repeated_deploy_warning
 
 
 async def prepare_deploy(
-    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown_warnings: Sequence[str]
+    context: Context,
+    arguments: Arguments,
+    project: Translated,
+    reader: ValueReader,
+    namer: NodeNamer,
+    shown_warnings: Sequence[str],
 ) -> CheckedDeploy:
     """Plan and check the deploy. Print errors and new warnings, and raise CommandFailed if there are errors."""
     services = {service["Spec"]["Name"]: service for service in await context.swarm.get_unredacted("/services")}
-    inputs = DeployInputs(context, project, services, Registries(context.swarm, context.place.environment))
+    inputs = DeployInputs(context, project, services, Registries(context.swarm, context.place.environment), namer)
     plan, values = await draft_plan(inputs, arguments, reader)
     try:
         checked = None if plan.errors else await _check_plan(inputs, arguments, plan, values)
@@ -105,7 +112,7 @@ async def _check_plan(
     paused = await _check_sending(inputs, arguments, plan, comparison, unsent)
     comparison = _settle_diffs(project, plan, comparison, unsent)
     report = _build_report(inputs.context, project, plan, comparison)
-    await _check_resources(inputs.context.swarm, plan, comparison, pin_writes)
+    pin_writes = await _check_resources(inputs, arguments, plan, comparison, pin_writes)
     if _refusals(plan, arguments):
         return None
     plan.warnings += [hazard.problem for hazard in plan.hazards]
@@ -198,9 +205,15 @@ def _file_name(start: Path, path: Path) -> str:
 
 
 async def _check_resources(
-    swarm: DockerSwarm, plan: DeployPlan, comparison: Comparison, pin_writes: DeployPins
-) -> None:
+    inputs: DeployInputs, arguments: Arguments, plan: DeployPlan, comparison: Comparison, pin_writes: DeployPins
+) -> DeployPins:
+    def is_in_registry(image: str) -> bool:
+        may_ask = arguments.get_text("resolve_image") != "never"
+        return may_ask and (has_digest(image) or inputs.registries.has_found(image))
+
     preview = comparison.preview
     check_volume_subpaths(plan, preview.specs, comparison.diffs)
     check_networks(plan, preview.created)
-    await check_volumes(swarm, plan, pin_writes.plan, preview, comparison.diffs, comparison.deployed)
+    return await check_volumes(
+        inputs.context.swarm, plan, pin_writes, preview, comparison.diffs, comparison.deployed, is_in_registry
+    )

@@ -7,7 +7,7 @@ import attrs
 
 from swarmtui.commands.docker_swarm.deploy.diff import ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import Stage
-from swarmtui.docker_swarm.replacement import Replacement
+from swarmtui.docker_swarm.replacement import UNCERTAIN_REPLACEMENT, Replacement
 from swarmtui.docker_swarm.spec_fields import value_text
 from swarmtui.objects.dependencies import describe_waiting
 from swarmtui.objects.states import DependencyCondition
@@ -18,6 +18,7 @@ REPLACEMENT_TEXTS = {
     Replacement.ALL: "every task is replaced",
     Replacement.JOB: "the job runs again",
 }
+UNCERTAIN = "maybe"  # in JSON
 ROLLBACK_NOTE = "an update of a service overwrites the spec that a rollback returns to"
 
 
@@ -52,7 +53,7 @@ class DeployReport:
             {
                 "Name": service.name,
                 "Action": _action_name(service),
-                "Replaces": service.replacement or Replacement.NONE,
+                "Replaces": UNCERTAIN if _is_uncertain(service) else service.replacement or Replacement.NONE,
                 "Fields": [{"Field": change.name, "Old": change.old, "New": change.new} for change in service.fields],
                 "Conversions": list(self.conversions.get(service.name, ())),
             }
@@ -90,6 +91,12 @@ def _action_name(service: ServiceDiff) -> str:
     return "update" if service.fields or service.replacement is not Replacement.NONE else "keep"
 
 
+def _is_uncertain(service: ServiceDiff) -> bool:
+    return service.replacement is Replacement.NONE and bool(service.uncertain_task_ids)
+
+
 def _heading(service: ServiceDiff) -> str:
+    if _is_uncertain(service):
+        return f"update service {service.name}: {UNCERTAIN_REPLACEMENT}"
     effect = f": {REPLACEMENT_TEXTS[service.replacement]}" if service.replacement else ""
     return f"{_action_name(service)} service {service.name}{effect}"

@@ -23,7 +23,7 @@ from swarmtui.commands.docker_swarm.deploy.secrets import (
 from swarmtui.commands.docker_swarm.deploy.send import (
     preview_services,
 )
-from swarmtui.commands.docker_swarm.deploy.volumes import DeployPins, add_pins, plan_pin_writes
+from swarmtui.commands.docker_swarm.deploy.volumes import DeployPins, add_pins, only_adds_pins, plan_pin_writes
 from swarmtui.commands.docker_swarm.volumes.pins import PinPlan
 from swarmtui.commands.framework.command import Arguments
 from swarmtui.objects.credentials.finding import find_in_pairs
@@ -50,13 +50,13 @@ async def settle_specs(
 
     # 1. The specs show which volumes need a pin. `add_pins` adds it to both the stack file and the preview.
     preview = await read_preview()
-    pin_plan = await add_pins(swarm, plan, preview)
-    comparison = await _compare(inputs, preview, pin_plan)
+    pin_plan = await add_pins(swarm, plan, preview, inputs.namer)
+    comparison = await _compare(inputs, plan, preview, pin_plan)
 
     # 2. The diffs show which tasks would keep their old ports. A label replaces those, and so changes the specs again.
     if to_replace := [diff.name for diff in comparison.diffs if diff.keeps_old_ports]:
         label_port_changes(plan, to_replace)
-        comparison = await _compare(inputs, await read_preview(), pin_plan)
+        comparison = await _compare(inputs, plan, await read_preview(), pin_plan)
 
     # 3. The final diffs show whether a pin goes with an update, is written by itself, or is postponed.
     pin_writes = await plan_pin_writes(swarm, plan, pin_plan, comparison.preview, comparison.diffs, comparison.deployed)
@@ -65,14 +65,23 @@ async def settle_specs(
 
 def _without_postponed_pins(comparison: Comparison, pin_writes: DeployPins) -> Comparison:
     """A postponed pin was its service's only change, so that service now counts as unchanged."""
-    diffs = [attrs.evolve(diff, fields=()) if diff.name in pin_writes.postponed else diff for diff in comparison.diffs]
+    diffs = [
+        attrs.evolve(diff, fields=(), uncertain_task_ids=frozenset()) if diff.name in pin_writes.postponed else diff
+        for diff in comparison.diffs
+    ]
     return attrs.evolve(comparison, diffs=diffs)
 
 
-async def _compare(inputs: DeployInputs, preview: Preview, pin_plan: PinPlan) -> Comparison:
+async def _compare(inputs: DeployInputs, plan: DeployPlan, preview: Preview, pin_plan: PinPlan) -> Comparison:
     specs = [preview.specs[name] for name in sorted(preview.specs)]
     networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
     updated = {name: service for name, service in inputs.services.items() if name in preview.specs}
     deployed = await read_deployed_stack(inputs.context.swarm, updated, networks, pin_plan)
     known_credentials = set(find_in_pairs(inputs.project.variables))  # hidden even within a command line
-    return Comparison(preview, deployed, [diff_service(spec, deployed, known_credentials) for spec in specs])
+    diffs = []
+    for spec in specs:
+        diff = diff_service(spec, deployed, known_credentials)
+        if plan.sends_logins and diff.fields and not only_adds_pins(diff):  # other services do not get the login
+            diff = diff_service(spec, deployed, known_credentials, sends_login=True)
+        diffs.append(diff)
+    return Comparison(preview, deployed, diffs)

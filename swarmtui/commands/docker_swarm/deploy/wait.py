@@ -47,6 +47,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S, find_crash_loop
 from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
+from swarmtui.util.prose import join_names
 
 POLL_S = 0.5
 HOLD_NOTE_AFTER_S = 30.0
@@ -161,6 +162,10 @@ class StackWatch:
             self.fail_if_replaced(self._release.find_replaced(services))
 
     @property
+    def has_polled(self) -> bool:
+        return self._snapshot is not None
+
+    @property
     def _held(self) -> Sequence[str]:
         return self._gate.held
 
@@ -191,6 +196,8 @@ class StackWatch:
 
     def _describe_failure(self, limit_s: float, *, has_timed_out: bool) -> str:
         see = f"see: swarmtui stack ps --no-trunc {self._stack}"
+        if outcome := self._describe_unchanged_failures():
+            return f"{outcome}; {see}"
         if not has_timed_out:
             way_around = f"; {self._gate.way_around}" if self._held else ""
             return f"the deploy of stack {self._stack} failed; {see}{way_around}"
@@ -201,6 +208,17 @@ class StackWatch:
                 f"{self._gate.way_around}"
             )
         return f"stack {self._stack} is not healthy after {limit_s:g} s, and Docker continues; {see}"
+
+    def _describe_unchanged_failures(self) -> str:
+        """Say that the release is out, if only services that the deploy has not sent are unhealthy."""
+        unhealthy = [state.name for state in self._states if state.mark is not SlotMark.RUNNING]
+        sent = [name for name in self._services if name not in self._unsent]
+        if self._held or not sent or not self._unsent.keys() >= set(unhealthy):
+            return ""
+        return (
+            f"the release of {join_names(sent)} is out, but stack {self._stack} is not healthy "
+            f"because of {join_names(unhealthy)}, which this deploy has not changed"
+        )
 
     def _report_outage(self, outage: SwarmError) -> TryLater:
         """Show the result of a deploy that has lost the swarm, and return the error to raise."""

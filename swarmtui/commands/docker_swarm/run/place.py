@@ -4,9 +4,9 @@ from collections.abc import Collection
 
 from msgspec import Struct
 
-from swarmtui.commands.docker_swarm.volumes.mounts import local_volumes, volumes_to_pin
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.constraints import meets_placement
+from swarmtui.objects.local_volumes import local_volumes, volumes_to_pin
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import NodeState, TaskState
@@ -27,7 +27,7 @@ def choose_place(service: Service, nodes: Collection[Node], tasks: Collection[Ta
     local = local_volumes(service.spec)
     volumes = ", ".join(sorted(volume.source for volume in local))
     labelled_keys = {*volumes_of(node) for node in nodes}
-    pins = tuple(volume.key for volume in volumes_to_pin(service.spec) if volume.key in labelled_keys)
+    pins = tuple(volume.key for volume in volumes_to_pin(service.spec, nodes) if volume.key in labelled_keys)
     suitable = (node for node in nodes if meets_placement(node, service.spec.task_template.placement))
     allowed = {node.id: node for node in suitable if all(has_volume(node, key) for key in pins)}
     available_ids = {id for id, node in allowed.items() if is_available(node)}
@@ -56,7 +56,7 @@ def choose_place(service: Service, nodes: Collection[Node], tasks: Collection[Ta
         raise CommandFailed(f"no available node meets the constraints of {service.name}; see: swarmtui node ls")
     if not local or len(allowed) == 1:
         return RunPlace(pins=pins)
-    if unlabelled := [volume for volume in volumes_to_pin(service.spec) if volume.key not in pins]:
+    if unlabelled := [volume for volume in volumes_to_pin(service.spec, nodes) if volume.key not in pins]:
         raise CommandFailed(
             f"no task of {service.name} shows which node has {unlabelled[0].title}; "
             f"label that node with: {label_command(unlabelled[0].key)}"

@@ -5,16 +5,16 @@ from collections.abc import Iterator, Sequence
 
 import attrs
 
-from swarmtui.commands.docker_swarm.volumes.homes import Home, allowed_nodes, is_in_service, join_nodes
-from swarmtui.commands.docker_swarm.volumes.mounts import SHARED_LABEL, label_value_with, volumes_to_pin
+from swarmtui.commands.docker_swarm.volumes.homes import allowed_nodes, join_nodes
 from swarmtui.commands.docker_swarm.volumes.pins import PinPlan, TaskChange
 from swarmtui.commands.framework.options.risk import Hazard
+from swarmtui.objects.local_volumes import is_in_service, volumes_to_pin
 from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import Availability
-from swarmtui.objects.volume_pins import MOVE_RUNBOOK, has_volume, label_command
+from swarmtui.objects.volume_pins import MOVE_RUNBOOK, has_volume
 from swarmtui.placement.filters import is_available
 
 
@@ -30,39 +30,23 @@ def predict_move(
     if evicted := [task for task in wanted if task.node_id in vacated_ids]:
         return TaskChange(spec, starts_tasks=True, ended=list(filter(is_in_service, evicted)))
     is_waiting = any(not task.node_id for task in wanted)
-    if is_waiting and volumes_to_pin(spec) and _open_ids(spec, after) - _open_ids(spec, before):
+    if is_waiting and volumes_to_pin(spec, before) and _open_ids(spec, after) - _open_ids(spec, before):
         return TaskChange(spec, starts_tasks=True)
     return None
 
 
-def judge_moves(
-    moves: Sequence[TaskChange], pins: PinPlan, before: Sequence[Node]
-) -> tuple[PinPlan, list[TaskChange], list[Hazard]]:
-    """Return the pins to write, the moves that remain with those, and the hazards.
-
-    The survey of `pins` has the nodes as they will be. A directory without a label gets none here: all nodes may share
-    it, and a pin would then stop a service that could have moved.
-    """
-    undecided = {home.volume.key for move in moves for home in _unlabelled_directories(move, pins)}
-    kept_pins = pins.without(undecided)
-    remaining = [_limit_to_room(move, kept_pins) for move in moves]
+def find_move_hazards(moves: Sequence[TaskChange], pins: PinPlan, before: Sequence[Node]) -> list[Hazard]:
+    """Judge the moves that remain with the pins. The survey of `pins` has the nodes as they will be."""
     hazards = []
-    for move in remaining:
+    for move in moves:
         if stranding := _find_stranding(move.spec, pins, before):
             hazards.append(stranding)
-        elif move.starts_tasks or kept_pins.missing_pins(move.spec):
+        elif move.starts_tasks or pins.missing_pins(move.spec):
             hazards += _find_doubts(move.spec, pins, before)
-            if move.starts_tasks:
-                hazards += (_directory_hazard(move.spec, home) for home in _unlabelled_directories(move, pins))
-    return kept_pins, remaining, list(dict.fromkeys(hazards))
+    return list(dict.fromkeys(hazards))
 
 
-def _unlabelled_directories(move: TaskChange, pins: PinPlan) -> list[Home]:
-    homes = pins.homes_of(move.spec) if move.ended else []
-    return [home for home in homes if home.volume.is_directory and home.nodes and home.reason]
-
-
-def _limit_to_room(move: TaskChange, pins: PinPlan) -> TaskChange:
+def limit_to_room(move: TaskChange, pins: PinPlan) -> TaskChange:
     """Return the move without a start of tasks if no other node has room, so that its task waits for its own node."""
     spec = pins.pinned(move.spec)
     limit = spec.task_template.placement.max_replicas
@@ -97,18 +81,6 @@ def _find_doubts(spec: ServiceSpec, pins: PinPlan, before: Sequence[Node]) -> It
         elif lacking and has_run and not home.reason and not survey.running_tasks(spec.name):
             problem = f"{spec.name} would start on {join_nodes(lacking)}, which does not have {volume.title}"
             yield Hazard(problem, f"first copy it there, as in {MOVE_RUNBOOK}")
-
-
-def _directory_hazard(spec: ServiceSpec, home: Home) -> Hazard:
-    volume = home.volume
-    node_name = home.nodes[0].name if len(home.nodes) == 1 else "NODE"
-    value = label_value_with(spec, SHARED_LABEL, [volume.target])
-    return Hazard(
-        f"{spec.name} may start on another node, without its data in {volume.title} on {join_nodes(home.nodes)}",
-        f"to keep it there, use: {label_command(volume.key, node_name)}; "
-        f"if all nodes share that directory, add {SHARED_LABEL} to its deploy.labels, "
-        f"and until the next deploy use: swarmtui service update --label-add {SHARED_LABEL}={value} {spec.name}",
-    )
 
 
 def _keeping_ids(spec: ServiceSpec, nodes: Sequence[Node]) -> set[str]:

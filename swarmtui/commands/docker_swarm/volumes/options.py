@@ -8,7 +8,8 @@ from typing import Any
 
 from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.docker_swarm.fields import JsonFields
-from swarmtui.docker_swarm.volumes import NodeVolumes, VolumeCopy
+from swarmtui.docker_swarm.volumes import NodeVolumes
+from swarmtui.objects.local_volumes import VolumeCopy
 from swarmtui.objects.records import Node
 
 Volumes = Mapping[str, VolumeCopy]  # by name

@@ -1,8 +1,8 @@
 """Writes the labels of nodes and the pins of services, before the change that needs them.
 
-Docker's rollback returns to the previous spec, so that must have the pin too. A pin is therefore written alone, which
-replaces no task, and the change follows it. That is not possible for a job, which any write runs again, nor during an
-update, which any write resumes. There the pin goes with the change.
+Docker's rollback returns to the previous spec, so that must have the pin too. A pin is therefore written alone, and the
+change follows it. That is not possible for a job, which any write runs again, nor during an update, which any write
+resumes. There the pin goes with the change.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -16,6 +16,7 @@ from swarmtui.commands.framework.options.risk import Hazard
 from swarmtui.docker_swarm.changes import begin_change
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.fields import JsonFields
+from swarmtui.docker_swarm.spec_fields import Field
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.states import UpdateState
 from swarmtui.objects.volume_pins import LABEL_VALUE, label_of, pin_of, with_pins
@@ -47,11 +48,16 @@ def unpinned_rollback_hazard(name: str) -> Hazard:
 
 
 async def write_labels(context: Context, pins: PinPlan) -> None:
-    new_labels = pins.new_labels
     for node in pins.survey.nodes:
-        if keys := new_labels.get(node.id):
+        values: dict[Field, str | None] = {}
+        for key, nodes in pins.survey.disproved.items():
+            if node.id in {other.id for other in nodes}:
+                values["Labels", label_of(key)] = None
+        for key in pins.new_labels.get(node.id, ()):
+            values["Labels", label_of(key)] = LABEL_VALUE
+        if values:
             change = await begin_change(context.swarm, Node.TABLE, node.id, node.name)
-            await write_change(context, change.with_values({("Labels", label_of(key)): LABEL_VALUE for key in keys}))
+            await write_change(context, change.with_values(values))
 
 
 async def write_pins(context: Context, service: Service, keys: Sequence[str], *, is_last_write: bool = False) -> None:

@@ -3,9 +3,14 @@
 from swarmtui.commands.docker_swarm.volumes.homes import Survey
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.records import read_node, read_service, read_task
-from swarmtui.docker_swarm.volumes import VolumeCopy
+from swarmtui.objects.local_volumes import VolumeCopy
 
-STATES = {"": ("running", "running"), "-": ("shutdown", "shutdown"), "!": ("running", "shutdown")}
+STATES = {
+    "": ("running", "running"),
+    "-": ("shutdown", "shutdown"),
+    "!": ("running", "shutdown"),
+    "x": ("rejected", "shutdown"),
+}
 
 
 def volume(source="data", target="/data", options=None, **fields):
@@ -51,6 +56,7 @@ def survey(*deployed, swarm=None, copies=None):
     """Each of `deployed` is a service and its tasks, oldest first.
 
     In `-n2 !n3 n1 ?`, a task has ended on n2, one is lost with n3, one runs on n1, and one waits for a node.
+    In `xn1`, n1 has rejected a task, because it lacks the first mount's source.
     `copies` has the names of the volumes of each node that has answered.
     """
     services = []
@@ -62,11 +68,15 @@ def survey(*deployed, swarm=None, copies=None):
             task = {
                 "ID": f"task{len(tasks)}",
                 "CreatedAt": f"2024-01-01T00:00:{len(tasks):02}Z",
-                "NodeID": word.lstrip("-!?"),
+                "NodeID": word.lstrip("-!?x"),
                 "DesiredState": desired,
                 "Status": {"State": state, "ContainerStatus": {"ContainerID": "" if word == "?" else "c"}},
                 "Spec": json["Spec"]["TaskTemplate"],
             }
+            if state == "rejected":
+                source = task["Spec"]["ContainerSpec"]["Mounts"][0]["Source"]
+                error = f'invalid mount config for type "bind": bind source path does not exist: {source}'
+                task["Status"] = {"State": state, "Err": error}
             tasks.append(read_task(JsonFields(task), services[-1]))
     found = {id: dict.fromkeys(names.split(), VolumeCopy()) for id, names in (copies or {}).items()}
     return Survey(swarm or nodes(), services, tasks, found)

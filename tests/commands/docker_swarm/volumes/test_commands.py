@@ -4,9 +4,9 @@ import copy
 
 import pytest
 
-from swarmtui.commands.docker_swarm.volumes.mounts import DISPOSABLE_LABEL
 from swarmtui.docker_swarm.client import connect
 from swarmtui.interpreter.captured_run import run_captured_on_docker
+from swarmtui.objects.local_volumes import DISPOSABLE_LABEL
 from tests.commands.docker_swarm.shell import Shell, writes
 from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, as_deployed_from_file, write
 from tests.commands.docker_swarm.stack_files import shell as shell
@@ -62,6 +62,10 @@ def labelled(swarm):
     return [node["Description"]["Hostname"] for node in swarm.nodes.values() if LABEL in node["Spec"]["Labels"]]
 
 
+def written_later(database):
+    database["UpdatedAt"] = now(1)
+
+
 def fail_update(database):
     database["PreviousSpec"] = copy.deepcopy(database["Spec"])
     database["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] = "box:broken"
@@ -106,14 +110,70 @@ def test_a_removal_leaves_the_label(shell, fake_swarm, line):
     assert labelled(fake_swarm) == ["n1"]
 
 
-def test_the_preview_of_a_first_pin_counts_on_the_label_that_the_node_will_get(shell):
+def test_the_preview_of_a_first_pin_counts_on_the_label_that_the_node_will_get(shell, database):
+    del database["PreviousSpec"]
     assert "update service shop_db: no task is replaced" in shell(DRY_RUN).out
 
 
 def test_a_first_pin_alone_does_not_count_as_a_loss_of_an_anonymous_volume(shell, fake_swarm, database):
     mount(fake_swarm, *database["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"], {"Type": "volume", "Target": "/x"})
+    written_later(database)
+    assert "may lose the data in /x" in shell("--write service update -d --label-add a=b shop_db", expect=1).err
+    del database["PreviousSpec"]
     shell("--write service update -d --label-add team=shop shop_db")
     assert constraints(database["Spec"]) == [PIN]
+
+
+def test_a_pin_may_restart_a_task_that_is_older_than_the_last_write(shell, fake_swarm, database):
+    written_later(database)
+    assert "update service shop_db: a task is replaced if the registry login" in shell(DRY_RUN).out
+    assert shell(f"{DRY_RUN} --format json").json[0]["Services"][0]["Replaces"] == "maybe"
+    database["UpdateStatus"] = {"State": "completed", "StartedAt": now(-3600)}  # that write has created the task
+    assert "update service shop_db: no task is replaced" in shell(DRY_RUN).out
+
+
+def test_a_terminal_is_asked_once_for_each_volume_that_nothing_shows(shell, fake_swarm, monkeypatch):
+    fake_swarm.remove_service("shop_db")
+    fake_swarm.intercept = lambda request, answer=fake_swarm.intercept: (
+        (201, {"ID": "new"}) if request.path == "/services/create" else answer(request)
+    )
+    write({"db": DB | {"volumes": ["data:/data", "logs:/logs"]}}, volumes={"data": {}, "logs": {}})
+    said = shell(DEPLOY, expect=1).err
+    assert f"--label-add {LABEL}=yes --label-add swarmtui.volume.shop_logs=yes NODE;" in said
+
+    shell.on_terminal(lambda: True)
+    answers = ["", "nowhere", "n3"]
+    monkeypatch.setattr("swarmtui.cli.run_command._ask", lambda question: answers.pop(0))
+    shell(f"{DEPLOY} --yes", expect=1)
+    shell(DEPLOY, expect=1)
+    assert not writes(fake_swarm)
+    shell(DEPLOY)
+    assert (answers, len(shell.questions), labelled(fake_swarm)) == ([], 1, ["n3"])
+
+
+def test_status_notes_a_dropped_pin_and_reports_a_task_off_its_label(shell, fake_swarm, database):
+    labels = {node["Description"]["Hostname"]: node["Spec"]["Labels"] for node in fake_swarm.nodes.values()}
+    labels["n1"][LABEL] = "yes"
+    said = shell("status").out
+    assert "HEALTHY" in said
+    assert "no constraint keeps it with volume shop_data on n1" in said
+
+    labels["n2"][LABEL] = labels["n1"].pop(LABEL)
+    said = shell("status").out
+    assert "shop_db WRONG NODE" in said
+    assert f"--write service update --constraint-add {PIN} shop_db;" in said
+    shell("--write restart shop_db", expect=1)
+    shell(f"--write service update -d --constraint-add {PIN} shop_db")
+    assert (constraints(database["Spec"]), labelled(fake_swarm)) == ([PIN], ["n2"])
+
+
+def test_a_new_constraint_is_written_together_with_the_pin(shell, database):
+    shell("--write service update -d --constraint-add node.role==manager shop_db")
+    assert constraints(database["Spec"]) == ["node.role==manager", PIN]
+    assert (
+        "no node could run"
+        in shell("--write service update -d --constraint-add node.hostname==n2 shop_db", expect=1).err
+    )
 
 
 def test_a_release_follows_its_pin_and_a_second_deploy_sends_nothing(shell, fake_swarm, database):
@@ -188,17 +248,21 @@ def test_the_label_of_a_running_service_is_not_removed(shell):
     shell(f"--write node update --label-rm {LABEL} n1")
 
 
-def test_a_drain_asks_whether_a_directory_is_shared_and_the_label_removes_a_pin(shell, fake_swarm, database):
+def test_a_drain_records_the_node_of_a_directory_and_the_label_removes_the_pin(shell, fake_swarm, database):
     mount(fake_swarm, {"Type": "bind", "Source": "/srv/db", "Target": "/data"})
-    said = shell("--write drain n1", expect=1).err
-    assert "node update --label-add swarmtui.volume.srv-db-" in said
-    assert "service update --label-add swarmtui.shared-volumes=/data shop_db" in said
-    assert not writes(fake_swarm)
-    shell("--write restart shop_db")
+    said = shell("--write drain n1").err
+    assert "label n1 with swarmtui.volume.srv-db-" in said
+    assert 'swarmtui.shared-volumes: "/data"' in said
     assert constraints(database["Spec"])
     shell("--write service update --label-add swarmtui.shared-volumes=/data shop_db")
     assert not constraints(database["Spec"])
-    assert "until a task has started on another node" in shell("--write drain n1").err
+
+
+def test_a_second_replica_lifts_the_pin_of_a_directory(shell, fake_swarm, database):
+    mount(fake_swarm, {"Type": "bind", "Source": "/srv/db", "Target": "/data"})
+    shell("--write restart shop_db")
+    assert "shop_db may leave n1" in shell("--write scale shop_db=2").err
+    assert not constraints(database["Spec"])
 
 
 @pytest.mark.parametrize("line", ["restart shop_db", "drain n1", "scale shop_db=0", "service rollback shop_db"])
@@ -213,6 +277,22 @@ def test_the_volume_of_an_image_is_refused_even_with_yes_until_it_is_disposable(
     for spec in (database["Spec"], database["PreviousSpec"]):
         spec["Labels"][DISPOSABLE_LABEL] = "/data"
     shell(f"--write {line}")
+
+
+@pytest.mark.parametrize(
+    ("script", "words"), [("echo '{config}'", "would lose the data in /x"), ("exit 1", "unchecked")]
+)
+def test_an_image_that_no_context_has_is_read_with_buildx(shell, fake_swarm, database, script, words):
+    plugin = fake_swarm.config / "cli-plugins" / "docker-buildx"
+    plugin.parent.mkdir()
+    metadata = """[ "$1" = docker-cli-plugin-metadata ] && exec echo '{"SchemaVersion": "0.1.0", "Vendor": "test"}'"""
+    config = '{"rootfs": {}, "config": {"Volumes": {"/x": {}}}}'
+    plugin.write_text(f"#!/bin/sh\n{metadata}\n{script.format(config=config)}\n")
+    plugin.chmod(0o755)
+    for template in (database["Spec"]["TaskTemplate"], fake_swarm.tasks_of("shop_db")[0]["Spec"]):
+        template["ContainerSpec"]["Image"] = f"127.0.0.1:5000/db:1@sha256:{'0' * 64}"
+    assert "unchecked" in shell(DRY_RUN).err
+    assert words in shell("--write restart shop_db", expect=int(words != "unchecked")).err
 
 
 async def test_the_console_asks_instead_of_refusing(fake_swarm):

@@ -3,7 +3,7 @@
 import attrs
 import pytest
 
-from swarmtui.commands.docker_swarm.volumes.node_moves import judge_moves, predict_move
+from swarmtui.commands.docker_swarm.volumes.node_moves import find_move_hazards, limit_to_room, predict_move
 from swarmtui.commands.docker_swarm.volumes.pins import plan_pins
 from tests.commands.docker_swarm.volumes.swarms import bind, nodes, service, survey, volume
 
@@ -11,6 +11,7 @@ PIN = "node.labels.swarmtui.volume.data==yes"
 DB = service()
 PINNED = service("db", PIN)
 DIRECTORY = [bind("/srv")]
+DIRECTORY_KEY = "srv-db-22c8bc48"
 
 
 def judge(facts, after):
@@ -19,7 +20,7 @@ def judge(facts, after):
     if move is None:
         return None
     pins = plan_pins([move.spec], attrs.evolve(facts, nodes=after))
-    pins, _, hazards = judge_moves([move], pins, facts.nodes)
+    hazards = find_move_hazards([limit_to_room(move, pins)], pins, facts.nodes)
     return pins.new_labels, " ".join(hazard.problem for hazard in hazards)
 
 
@@ -31,8 +32,14 @@ def judge(facts, after):
         (survey((DB, "?"), swarm=nodes(n2="pause")), nodes(), {}),
         (survey((PINNED, "n1"), swarm=nodes(n1="data")), nodes(n1="data drain"), {}),
         (survey((PINNED, "n1"), (service("other"), "n2"), swarm=nodes(n1="data")), nodes(n1="data drain"), {}),
-        (survey((service("db", "node.id==n1", mounts=DIRECTORY), "n1")), nodes(n1="drain"), {}),
-        (survey((service(mounts=[volume(target="/db"), *DIRECTORY]), "n1")), nodes(n1="drain"), {"n1": ["data"]}),
+        (survey((service("db", "node.id==n1", mounts=DIRECTORY), "n1")), nodes(n1="drain"), {"n1": [DIRECTORY_KEY]}),
+        (survey((service(mounts=DIRECTORY), "n1")), nodes(n1="drain"), {"n1": [DIRECTORY_KEY]}),
+        (survey((service(mounts=DIRECTORY, replicas=2), "n1 n2")), nodes(n1="drain"), {}),
+        (
+            survey((service(mounts=[volume(target="/db"), *DIRECTORY]), "n1")),
+            nodes(n1="drain"),
+            {"n1": ["data", DIRECTORY_KEY]},
+        ),
         (survey((PINNED, "-n1 ?"), copies={"n2": "data"}), nodes(n2="data"), {}),
         (survey((PINNED, "n1 ?"), swarm=nodes(n1="data"), copies={"n2": ""}), nodes(n1="data", n2="data"), {}),
     ],
@@ -44,7 +51,6 @@ def test_a_service_that_stays_with_its_data_is_no_reason_to_refuse(facts, after,
 @pytest.mark.parametrize(
     ("facts", "after", "problem"),
     [
-        (survey((service(mounts=DIRECTORY), "n1")), nodes(n1="drain"), "may start on another node"),
         (survey((DB, "n1"), (service("other"), "n2")), nodes(n1="drain"), "separate copies"),
         (survey((PINNED, "n1"), swarm=nodes(n1="data")), nodes(), "no node could then run db"),
         (survey((PINNED, "n1"), swarm=nodes(n1="data", n2="data")), nodes(n2="data"), "a task writes to a copy on n1"),

@@ -1,16 +1,22 @@
-"""Says which mounts of a service hold data that only one node has. No I/O."""
+"""Says which mounts of a service on a Docker swarm hold data that only one node has.
+
+A named volume is data, whoever mounts it. A writable bind mount is as often a configuration file that every node has,
+so it counts only for a service of one replica, and its label only says where that service has run.
+"""
 
 import hashlib
 import posixpath
 import re
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Mapping
 
 from msgspec import Struct
+from msgspec.structs import replace
 
-from swarmtui.docker_swarm.volumes import VolumeCopy
 from swarmtui.objects.one_off import ONE_OFF_LABEL
-from swarmtui.objects.specs import GlobalJobMode, GlobalMode, Mount, ServiceSpec
-from swarmtui.objects.states import MountType
+from swarmtui.objects.records import Node, Task
+from swarmtui.objects.specs import GlobalJobMode, GlobalMode, Mount, ServiceSpec, replicas_of
+from swarmtui.objects.states import MountType, TaskState
+from swarmtui.objects.volume_pins import has_volume, pinned_keys
 
 # Service labels. Each is `true`, or a list of paths that are separated by commas.
 DISPOSABLE_LABEL = "swarmtui.disposable-volumes"
@@ -25,6 +31,27 @@ _SLOT_TEMPLATE = re.compile(r"\{\{.*\.Task\.Slot\b")
 _SERVICE_TEMPLATE = re.compile(r"\{\{.*\.Service\b")
 
 
+class VolumeCopy(Struct, frozen=True):
+    """A volume as one node has it. `options` may hold credentials, and must not be shown."""
+
+    driver: str = "local"
+    options: Mapping[str, str] = {}
+
+    @property
+    def bound_directory(self) -> str:
+        """The node's directory, if the volume is only a name for one."""
+        is_bind = not {"bind", "rbind"}.isdisjoint(self.options.get("o", "").split(","))
+        return self.options.get("device", "") if is_bind else ""
+
+    @property
+    def is_local(self) -> bool:
+        """Whether its data is on that node's own disks. Another driver or a network file system may share it."""
+        if self.driver != "local" or self.options.get("type") == "tmpfs":
+            return False
+        device = self.options.get("device", "")
+        return not device or device.startswith("/dev/") or bool(self.bound_directory)
+
+
 class LocalVolume(Struct, frozen=True):
     """A named volume or a directory of the node, as one service mounts it. `key` names it in its node's label."""
 
@@ -32,11 +59,12 @@ class LocalVolume(Struct, frozen=True):
     source: str
     target: str
     is_written: bool
+    is_bind: bool
     is_directory: bool  # a bind mount, or a volume that is one; only the operator knows whether the nodes share it
 
     @property
     def title(self) -> str:
-        return f"volume {self.source}" if not self.source.startswith("/") else self.source
+        return self.source if self.is_bind else f"volume {self.source}"
 
     @property
     def is_listed(self) -> bool:
@@ -56,11 +84,39 @@ def local_volumes(spec: ServiceSpec, mounts: Iterable[Mount] | None = None) -> l
     return [_read_volume(mount, spec.name) for mount in local_mounts if not is_exempt(spec, mount)]
 
 
-def volumes_to_pin(spec: ServiceSpec, mounts: Iterable[Mount] | None = None) -> list[LocalVolume]:
-    """Return those that need a pin. The tasks of a global service or a one-off command never move."""
+def volumes_to_pin(
+    spec: ServiceSpec, nodes: Collection[Node], pins: Iterable[str] = (), mounts: Iterable[Mount] | None = None
+) -> list[LocalVolume]:
+    """Return those that keep the service on their node. `pins` are the keys of its pins that this spec lacks.
+
+    The tasks of a global service or a one-off command never move. Release 0.21.0 has labelled a bind mount for all its
+    services together, with any number of replicas. Such a label or pin may be right, so it keeps its key.
+    """
     if is_global(spec) or ONE_OFF_LABEL in spec.labels:
         return []
-    return local_volumes(spec, mounts)
+    pinned = {*pins, *pinned_keys(spec.task_template.placement.constraints)}
+    volumes = []
+    for volume in local_volumes(spec, mounts):
+        if not volume.is_bind:
+            volumes.append(volume)
+            continue
+        common_key = _make_key(volume.source, spec.name)
+        is_labelled = any(has_volume(node, common_key) for node in nodes)
+        if common_key in pinned or (is_labelled and not has_several_replicas(spec)):
+            volumes.append(replace(volume, key=common_key))
+        elif not has_several_replicas(spec):
+            volumes.append(volume)
+    return volumes
+
+
+def has_several_replicas(spec: ServiceSpec) -> bool:
+    return (replicas_of(spec.mode) or 0) > 1
+
+
+def is_in_service(task: Task) -> bool:
+    """Whether the task's container runs. Docker lists one on a dead node as running too, but no longer wants it."""
+    has_started = TaskState.STARTING <= task.status.state <= TaskState.RUNNING and bool(task.status.container_id)
+    return has_started and task.desired_state <= TaskState.COMPLETE
 
 
 def is_global(spec: ServiceSpec) -> bool:
@@ -73,8 +129,12 @@ def is_exempt(spec: ServiceSpec, mount: Mount) -> bool:
 
 
 def lists_path(spec: ServiceSpec, label: str, path: str) -> bool:
-    value = spec.labels.get(label, "")
-    return value.lower() == "true" or posixpath.normpath(path) in map(posixpath.normpath, _listed_paths(value))
+    listed = map(posixpath.normpath, _listed_paths(spec.labels.get(label, "")))
+    return lists_all_paths(spec, label) or posixpath.normpath(path) in listed
+
+
+def lists_all_paths(spec: ServiceSpec, label: str) -> bool:
+    return spec.labels.get(label, "").lower() == "true"
 
 
 def label_value_with(spec: ServiceSpec, label: str, paths: Iterable[str]) -> str:
@@ -108,7 +168,7 @@ def _is_local(mount: Mount) -> bool:
 
 
 def _is_system_path(path: str) -> bool:
-    path = posixpath.normpath(path)
+    path = posixpath.normpath(path).replace("//", "/")  # normpath keeps two slashes at the start
     return any(path == directory or path.startswith(f"{directory}/") for directory in SYSTEM_DIRECTORIES)
 
 
@@ -120,7 +180,8 @@ def _read_volume(mount: Mount, service_name: str) -> LocalVolume:
     is_bind = mount.type is MountType.BIND
     source = posixpath.normpath(mount.source) if is_bind else mount.source
     is_directory = is_bind or bool(_as_copy(mount).bound_directory)
-    return LocalVolume(_make_key(source, service_name), source, mount.target, not mount.read_only, is_directory)
+    key = _make_key(f"{source} {service_name}" if is_bind else source, service_name)
+    return LocalVolume(key, source, mount.target, not mount.read_only, is_bind, is_directory)
 
 
 def _make_key(source: str, service_name: str) -> str:

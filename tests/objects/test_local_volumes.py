@@ -2,14 +2,14 @@
 
 import pytest
 
-from swarmtui.commands.docker_swarm.volumes.mounts import DISPOSABLE_LABEL, SHARED_LABEL, volumes_to_pin
 from swarmtui.objects.constraints import why_docker_refuses
+from swarmtui.objects.local_volumes import DISPOSABLE_LABEL, SHARED_LABEL, volumes_to_pin
 from swarmtui.objects.volume_pins import pin_of, pinned_key
-from tests.commands.docker_swarm.volumes.swarms import bind, service, spec_of, volume
+from tests.commands.docker_swarm.volumes.swarms import bind, nodes, service, spec_of, volume
 
 
-def keys(*mounts, name="db", **fields):
-    return [found.key for found in volumes_to_pin(spec_of(service(name, mounts=list(mounts), **fields)))]
+def keys(*mounts, name="db", swarm=(), **fields):
+    return [found.key for found in volumes_to_pin(spec_of(service(name, mounts=list(mounts), **fields)), swarm)]
 
 
 @pytest.mark.parametrize(
@@ -33,6 +33,7 @@ def keys(*mounts, name="db", **fields):
         (volume("", Type="tmpfs"), False),
         (bind("/srv/db", ReadOnly=True), False),
         (bind("/var/run/docker.sock"), False),
+        (bind("//var/run/docker.sock"), False),
         (bind("/etc"), False),
     ],
 )
@@ -62,5 +63,8 @@ def test_each_source_has_its_own_key_that_docker_accepts():
 
 
 def test_a_key_is_the_same_for_the_same_data_in_every_release():
-    assert keys(bind("/srv/db/")) == keys(bind("/srv/db", "/other"), name="backup") == ["srv-db-109c2225"]
+    swarm = nodes(n1="srv-db-109c2225")
+    assert keys(bind("/srv/db/"), swarm=swarm) == ["srv-db-109c2225"]
+    assert keys(bind("/srv/db", "/other"), name="backup", swarm=swarm) == ["srv-db-109c2225"]
+    assert keys(bind("/srv/db/")) == keys(bind("/srv/db", "/other")) == ["srv-db-db-dfffd280"]
     assert keys(volume("{{.Service.Name}}")) != keys(volume("{{.Service.Name}}"), name="other")
