@@ -28,8 +28,10 @@ from swarmtui.health.troubles import (
     exited_server_trouble,
 )
 from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.health import enabled_health_check, health_timing
 from swarmtui.objects.jobs import run_progress
+from swarmtui.objects.local_volumes import missing_source
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
@@ -38,11 +40,13 @@ from swarmtui.objects.slots.exits import unrequested_exit
 from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_running
 from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import TaskState, UpdateState
+from swarmtui.placement.filters import is_available
 
 # The bounds on how long tasks must stay up (the service's `monitor` period).
 STEADY_MIN_S = 1.0
 STEADY_MAX_S = 5.0
 STUCK_S = 15.0  # longer than a removed service normally takes to free its ports and reservations
+REJECTIONS_PER_NODE_MAX = 8  # Docker's scheduler prefers the other nodes after 5
 SUCCESS_ROLLED_BACK = (
     "the migration succeeded, but Docker took its quick exit for a failure and, "
     "because of failure_action rollback, ran the previous migration after it"
@@ -80,6 +84,7 @@ class DeployedService:
         self._last_own_ends: dict[int | str, Task] = {}  # the last of those that has ended, by slot
         self._seen_exit_ids = set(earlier_exit_ids)
         self._exit_counts = Counter[str]()  # by slot; counted here because Docker deletes old tasks
+        self._rejections = Counter[str]()  # for a missing bind source, by node ID
         self._last_exit_at = -math.inf
         self._last_error = ""
         self._last_advice = ""
@@ -200,6 +205,10 @@ class DeployedService:
             self._seen_exit_ids.add(task.id)
             if task.id in slots:
                 self._exit_counts[slots[task.id]] += 1
+            if missing_source(task):
+                self._rejections[task.node_id] += 1
+            else:
+                self._rejections.clear()
             self._last_exit_at = now
             self._last_error = task.status.error or "exit code 0"
             self._last_advice = task.status.advice
@@ -248,7 +257,8 @@ class DeployedService:
         has_migrated = bool(self._own_run) and verdict.has_completed
         if is_ready and (has_migrated or unchanged_s >= _steady_period_s(service)):
             return self._decide_when_steady(verdict, state)
-        if max(self._exit_counts.values(), default=0) >= EXITS_MIN and self._last_exit_at > others_healthy_at:
+        keeps_failing = max(self._exit_counts.values(), default=0) >= EXITS_MIN and not self._may_find_source(verdict)
+        if keeps_failing and self._last_exit_at > others_healthy_at:
             kind = TroubleKind.CRASHING if self._has_last_exit_run else TroubleKind.NOT_STARTING
             return _Decision(SlotMark.FAILED, f"keeps failing{error}", kind)
         if self._awaits_retry():
@@ -257,6 +267,15 @@ class DeployedService:
         if why_new := describe_new_tasks(verdict.convergence):
             activity += f"; {why_new}"
         return _Decision(SlotMark.MOVING, f"{activity}; last exit{error}" if error else activity)
+
+    def _may_find_source(self, verdict: ServiceVerdict) -> bool:
+        """Whether nodes have only lacked the source of a bind mount, and Docker has yet to try another."""
+        if not self._rejections or max(self._rejections.values()) > REJECTIONS_PER_NODE_MAX:
+            return False
+        placement = verdict.service.spec.task_template.placement
+        untried = (node for node in verdict.nodes if node.id not in self._rejections)
+        has_choice = replicas_of(verdict.service.mode) is not None
+        return has_choice and any(is_available(node) and meets_placement(node, placement) for node in untried)
 
     def _decide_when_steady(self, verdict: ServiceVerdict, state: UpdateState | None) -> _Decision:
         """Decide about a service whose tasks have all been running, or complete, for long enough."""

@@ -22,6 +22,7 @@ from swarmtui.objects.volume_pins import has_volume, pinned_keys
 DISPOSABLE_LABEL = "swarmtui.disposable-volumes"
 SHARED_LABEL = "swarmtui.shared-volumes"
 SYSTEM_DIRECTORIES = ("/run", "/var/run", "/dev", "/proc", "/sys", "/etc")  # every node has its own, and needs no other
+DOCKER_LACKS_SOURCE = "bind source path does not exist: "  # followed by the path, at the end of a task's error
 SLUG_LENGTH_MAX = 40
 HASH_DIGITS = 8
 
@@ -117,6 +118,12 @@ def is_in_service(task: Task) -> bool:
     """Whether the task's container runs. Docker lists one on a dead node as running too, but no longer wants it."""
     has_started = TaskState.STARTING <= task.status.state <= TaskState.RUNNING and bool(task.status.container_id)
     return has_started and task.desired_state <= TaskState.COMPLETE
+
+
+def missing_source(task: Task) -> str:
+    """Return the path for whose lack the task's node has rejected it, or ""."""
+    is_rejected = task.status.state is TaskState.REJECTED
+    return task.status.error.partition(DOCKER_LACKS_SOURCE)[2] if is_rejected else ""
 
 
 def is_global(spec: ServiceSpec) -> bool:

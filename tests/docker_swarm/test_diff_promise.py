@@ -102,7 +102,7 @@ class Stack:
             assert significant(promised, name in before) == significant(stored, name in before), name
             if name in before and service["Replaces"] != "job":
                 replaced = "none" if tasks[name] <= kept[name] else "some" if tasks[name] & kept[name] else "all"
-                if service["Replaces"] == "maybe":  # only a renewed login replaces such a task, and none is
+                if service["Replaces"] == "maybe":  # only a renewed login replaces such a task, and no test renews one
                     service["Replaces"] = "none"
                 assert service["Replaces"] == replaced, name
         return {service["Name"].removeprefix("app_"): service["Replaces"] for service in diff["Services"]}

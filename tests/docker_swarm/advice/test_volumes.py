@@ -153,12 +153,15 @@ def test_an_external_volume_is_found_by_the_advised_label_and_waits_for_its_node
 
 def test_a_deploy_pins_a_directory_to_the_node_on_which_docker_has_found_it(operator, swarm, tmp_path):
     (tmp_path / "n3").mkdir()
-    swarm.docker("node", "update", "--availability=pause", "n1")  # a third rejection would end the deploy
     said = deploy(operator, f"{tmp_path}/{{{{.Node.Hostname}}}}:{DATA}")
     assert ":ro" in said
     assert "label n3 with" in said
     operator.type("--write drain --detach=false n3")
     operator.wait_for_status("shop_db: waits for n3")
+
+
+def test_a_deploy_fails_once_every_node_has_lacked_the_directory(operator, tmp_path):
+    assert "keeps failing" in deploy(operator, f"{tmp_path}/missing:{DATA}", expect=1)
 
 
 def test_a_drain_keeps_a_service_with_its_directory_until_that_is_shared(operator, swarm, tmp_path):

@@ -9,13 +9,10 @@ from collections.abc import Collection, Iterable
 import attrs
 
 from swarmtui.commands.docker_swarm.volumes.homes import Survey, allowed_nodes
-from swarmtui.objects.local_volumes import LocalVolume
+from swarmtui.objects.local_volumes import LocalVolume, missing_source
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.states import TaskState
 from swarmtui.objects.volume_pins import pinned_key, with_constraints, without_volumes
-
-DOCKER_LACKS_SOURCE = "bind source path does not exist: "  # followed by the path, at the end of a task's error
 
 
 def without_false_labels(survey: Survey, specs: Iterable[ServiceSpec]) -> Survey:
@@ -49,8 +46,7 @@ def _has_tried(task: Task, volume: LocalVolume) -> bool:
 
 
 def _is_rejected(task: Task, volume: LocalVolume) -> bool:
-    error = task.status.error.rstrip("/")
-    return task.status.state is TaskState.REJECTED and error.endswith(DOCKER_LACKS_SOURCE + volume.source)
+    return missing_source(task).rstrip("/") == volume.source
 
 
 def _without_pins(service: Service, keys: Collection[str]) -> Service:
