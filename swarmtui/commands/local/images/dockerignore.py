@@ -29,9 +29,13 @@ class DockerIgnore:
                 raise ValueError(f"invalid pattern {line!r}") from None
             if not ignores:
                 self._exceptions.append(pattern)
+        # Most paths match no pattern, and one joined expression tells that far sooner than each in turn.
+        self._any_pattern = re.compile("|".join(pattern.pattern for _, pattern in self._patterns), re.DOTALL)
 
     def ignores(self, path: str) -> bool:
         """Whether the path is ignored. The last pattern that matches it decides."""
+        if not self._any_pattern.fullmatch(path):
+            return False
         return next((ignores for ignores, pattern in reversed(self._patterns) if pattern.fullmatch(path)), False)
 
     def should_enter(self, directory: str) -> bool:
