@@ -27,11 +27,22 @@ from swarmtui.objects.slots.restart_rule import ReplacementCause
 from swarmtui.objects.states import TaskState, UpdateState
 
 ENDS = frozenset(state.name.lower() for state in TaskState if state.is_terminal)  # as events name them
+# The start of the text of each kind of event that older versions gave no name.
+_OLDER_SUBTYPES = {
+    (EventKind.HOST, "shutting down"): EventName.SHUTDOWN,
+    (EventKind.RAFT, "members"): EventName.MEMBERS,
+    (EventKind.RAFT, "snapshot"): EventName.SNAPSHOT_TAKEN,
+}
 
 
 def event_subtype(event: Event) -> str:
     """Return the event's `EventName`, also if its version gave it none, or else ""."""
-    return event_name(event) or older_wording.event_subtype(event.kind, event.text)
+    if name := event_name(event):
+        return name
+    for (kind, prefix), subtype in _OLDER_SUBTYPES.items():
+        if event.kind == kind and event.text.startswith(prefix):
+            return subtype
+    return ""
 
 
 def brief_text(event: Event) -> str:
