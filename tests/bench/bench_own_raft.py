@@ -4,6 +4,7 @@ Each mistake is searched for in the stage that must find it, without the stages 
 """
 
 import argparse
+import itertools
 import os
 import statistics
 import subprocess
@@ -14,7 +15,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from swarmtui.lab.student.runs import Outcome
-from tests.lab.student.mistakes import MISTAKES, edited_solution, stage_of
+from tests.lab.student.mistakes import HARMLESS, MISTAKES, edited_solution, fitting_pairs, planted, stage_of
 from tests.lab.student.programs import examine, search
 
 CLASS_RUNS = 3
@@ -35,6 +36,26 @@ def measure_searches(seeds: range) -> None:
             seconds.append(time.process_time() - began)
         times = summary(seconds[-len(seeds) :], 2)
         print(f"{name:32} found {found - found_before} of {len(seeds)}; seconds: {times}", flush=True)
+    print(f"found {found} of {len(seconds)}; seconds until a run fails: {summary(seconds, 2)}")
+
+
+def measure_pairs(seeds: range, count: int) -> None:
+    """Plant every mistake into every right solution that it fits, and try `count` of the seeds on each, in turn."""
+    seconds = []
+    found = 0
+    turns = itertools.cycle(seeds)
+    for variant, mistake in fitting_pairs():
+        if (variant, mistake) in HARMLESS:
+            continue
+        for seed in itertools.islice(turns, count):
+            began = time.process_time()
+            is_found = isinstance(search(planted(variant, mistake), stage_of(mistake), seed=seed), Outcome)
+            seconds.append(time.process_time() - began)
+            found += is_found
+            print(
+                f"{'found' if is_found else 'MISSED'} {mistake} in {variant}, seed {seed}: {seconds[-1]:.2f} s",
+                flush=True,
+            )
     print(f"found {found} of {len(seconds)}; seconds until a run fails: {summary(seconds, 2)}")
 
 
@@ -80,9 +101,13 @@ def measure_class(count: int) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seeds", type=int, default=10)
+    parser.add_argument("--seeds", type=int, default=5)
     parser.add_argument("--files", type=int, nargs="+", metavar="COUNT", help="time only the tests of several files")
+    parser.add_argument("--pairs", type=int, metavar="SEEDS", help="search only each mistake in each right solution")
     options = parser.parse_args()
+    if options.pairs:
+        measure_pairs(range(1, options.seeds + 1), options.pairs)
+        return
     if options.files:
         for count in options.files:
             measure_class(count)

@@ -42,7 +42,7 @@ def draw_student_guide(run: StudentRun, notice: str, width: int, rows_max: int) 
     trouble = wrap_paragraph(notice, width, "warn") if notice else _trouble(run, width)
     rows_max = max(rows_max, CAPTION_ROWS_MIN)
     rows = wrap_paragraph(sentence, width, "strong")[: max(1, rows_max - len(trouble))] + trouble
-    if step and _remarks(run) and not notice:
+    if step and not notice and any(suspect.step is step and suspect.is_cause for suspect in run.suspects[:1]):
         lines = wrap_paragraph(lines_text(step.lines), width, "quiet", ("Lines that ran:", "quiet"))
         rows += lines if len(rows) + len(lines) <= rows_max else []
     return Block(width, caption_frame(rows[:rows_max], width, "Your Raft", (), _first_wrong_hint(run), _position(run)))
@@ -61,7 +61,10 @@ def _trouble(run: StudentRun, width: int) -> list[Line]:
 
 def _first_wrong_hint(run: StudentRun) -> list[Span]:
     suspects = run.suspects
-    return [(f" first goes wrong at move {suspects[0].move} ", "warn")] if suspects else []
+    if not suspects:
+        return []
+    words = "first goes wrong" if suspects[0].is_cause else "first sign"
+    return [(f" {words} at move {suspects[0].move} ", "warn")]
 
 
 def _position(run: StudentRun) -> list[Span]:

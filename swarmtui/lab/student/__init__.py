@@ -14,6 +14,8 @@ These run the student's code, and are used only in a process of its own:
     calm         lets time pass on a good network, and checks for progress
     runs         a run, and how it is played again
     stages       elections, replication and crashes
+    exchanges    makes something happen, with as many moves as the code needs
+    steering     turns a sign into a violation
     player       plays one random run
     repetition   checks that a run repeats, and that nodes share no state
     search       plays runs until one fails

@@ -10,6 +10,7 @@ import itertools
 import random
 from typing import NamedTuple
 
+from swarmtui.lab.kit import AppendEntries, RequestVote
 from swarmtui.lab.student.cluster import StudentCluster
 from swarmtui.lab.student.failures import Failed, FailureKind
 from swarmtui.lab.student.moves import MoveKind, Packet
@@ -18,6 +19,7 @@ from swarmtui.util.prose import join_names
 HEARTBEAT_MS = 50
 ELECTION_MS = (150, 300)
 DELAY_MS = (1, 10)
+REPEAT_MS = 100  # less than the shortest election timeout
 STEADY_MS = 600  # how long one leader must stay: twice the longest election timeout
 CALM_MS = 20_000
 EVENTS_MAX = 24_000
@@ -28,6 +30,7 @@ class Goal(enum.Enum):
 
     LEADER = "calm"  # a leader stays, and all running nodes are in its term
     COMMAND = "calm write"  # they also apply a client's command
+    LEADER_DESPITE_REPEATS = "calm repeat"  # as LEADER, while requests that must be refused arrive again and again
 
 
 class _Event(NamedTuple):
@@ -37,6 +40,7 @@ class _Event(NamedTuple):
     order: int
     node: str
     packet: Packet | None
+    is_repeated: bool = False
 
 
 class _Leadership(NamedTuple):
@@ -50,15 +54,36 @@ def pass_time(cluster: StudentCluster, goal: Goal, patience: float = 1) -> None:
 
     A `patience` below 1 gives up that much earlier, so its failure is only a guess.
     """
+    repeated = requests_to_refuse(cluster) if goal is Goal.LEADER_DESPITE_REPEATS else []
     cluster.in_flight.clear()
+    cluster.in_flight.update((packet.number, packet) for packet in repeated)
     for id in cluster.ids:
         if len(cluster.nodes) < cluster.majority:
             cluster.try_move(MoveKind.START, id)
-    _Calm(cluster, goal).run(patience)
+    _Calm(cluster, goal, repeated).run(patience)
+
+
+def requests_to_refuse(cluster: StudentCluster) -> list[Packet]:
+    """Return the newest request of each kind that each running node must refuse, however often it arrives.
+
+    A sender that never hears the answer repeats its request (section 5.5), and that must not put off an election.
+    None has a newer term than its target's, because right code may reset its timer for a new term.
+    """
+    newest: dict[tuple[str, bool], Packet] = {}
+    for packet in cluster.in_flight.values():
+        node = cluster.nodes.get(packet.target)
+        request = packet.message
+        if node is None or not isinstance(request, RequestVote | AppendEntries):
+            continue
+        is_vote = isinstance(request, RequestVote)
+        is_vote_taken = is_vote and request.term == node.current_term and node.voted_for not in (None, packet.sender)
+        if request.term < node.current_term or is_vote_taken:
+            newest[packet.target, is_vote] = packet
+    return list(newest.values())
 
 
 class _Calm:
-    def __init__(self, cluster: StudentCluster, goal: Goal) -> None:
+    def __init__(self, cluster: StudentCluster, goal: Goal, repeated: list[Packet]) -> None:
         self._cluster = cluster
         self._goal = goal
         self._random = random.Random(0)  # the same times in every run, so that a script needs no seed
@@ -68,6 +93,9 @@ class _Calm:
         self._events: list[_Event] = []
         for id in self._running:
             self._schedule(self._random.uniform(0, HEARTBEAT_MS), id)
+        self._has_repeats = bool(repeated)
+        for packet in repeated:
+            self._schedule(REPEAT_MS, packet.target, packet, is_repeated=True)
         self._deadlines_ms = {id: self._random.uniform(*ELECTION_MS) for id in self._running if id in cluster.timers}
         self._first_term = self._highest_term()
         self._leadership: _Leadership | None = None
@@ -80,8 +108,10 @@ class _Calm:
                 self._now_ms = self._deadlines_ms.pop(first)
                 self._move(MoveKind.TIMEOUT, first)
                 continue
-            self._now_ms, _, id, packet = heapq.heappop(self._events)
-            if packet:
+            self._now_ms, _, id, packet, is_repeated = heapq.heappop(self._events)
+            if packet and is_repeated:
+                self._repeat(packet)
+            elif packet:
                 self._move(MoveKind.DELIVER, id, packet)
             elif self._now_ms > CALM_MS * patience:
                 raise Failed(FailureKind.NO_PROGRESS, self._describe_standstill())
@@ -92,12 +122,22 @@ class _Calm:
         amount = f"The nodes send about {EVENTS_MAX:,} messages in {self._now_ms / 1000:.1f} s, and make no progress."
         raise Failed(FailureKind.FLOOD, f"{amount} Look for a message that always causes further messages.")
 
-    def _schedule(self, delay_ms: float, id: str, packet: Packet | None = None) -> None:
-        heapq.heappush(self._events, _Event(self._now_ms + delay_ms, next(self._order), id, packet))
+    def _schedule(self, delay_ms: float, id: str, packet: Packet | None = None, *, is_repeated: bool = False) -> None:
+        heapq.heappush(self._events, _Event(self._now_ms + delay_ms, next(self._order), id, packet, is_repeated))
 
     def _move(self, kind: MoveKind, id: str, packet: Packet | None = None) -> None:
         for sent in self._cluster.try_move(kind, id, packet):
             self._schedule(self._random.uniform(*DELAY_MS), sent.target, sent)
+        self._follow_timer(id)
+
+    def _repeat(self, packet: Packet) -> None:
+        """Deliver a copy of the request, and lose the answer."""
+        for answer in self._cluster.try_move(MoveKind.DELIVER_COPY, packet.target, packet):
+            del self._cluster.in_flight[answer.number]
+        self._follow_timer(packet.target)
+        self._schedule(REPEAT_MS, packet.target, packet, is_repeated=True)
+
+    def _follow_timer(self, id: str) -> None:
         if self._cluster.nodes[id].lab_timer_was_reset:
             self._deadlines_ms[id] = self._now_ms + self._random.uniform(*ELECTION_MS)
 
@@ -123,7 +163,7 @@ class _Calm:
             return False
         if not self._cluster.is_leader(id) or self._in_other_terms(leadership.term):
             return False
-        return self._goal is Goal.LEADER or not self._without_command()
+        return self._goal is not Goal.COMMAND or not self._without_command()
 
     def _highest_term(self) -> int:
         return max(node.current_term for node in self._cluster.nodes.values())
@@ -140,7 +180,9 @@ class _Calm:
         return self._running
 
     def _describe_standstill(self) -> str:
-        return f"In {CALM_MS // 1000} s with {join_names(self._running)} up and a good network, {self._problem()}."
+        problem = f"In {CALM_MS // 1000} s with {join_names(self._running)} up and a good network, {self._problem()}."
+        repeats = f" Requests that must be refused arrive again every {REPEAT_MS} ms." if self._has_repeats else ""
+        return problem + repeats
 
     def _problem(self) -> str:
         leadership = self._leadership

@@ -161,6 +161,7 @@ class StudentCluster:
         history = self.history
         is_leader = node.role == Role.LEADER
         stays_leader = is_leader and node.current_term == led_term
+        self.signs.look_at_vote_of(id)
         if is_leader and not stays_leader:
             self.signs.look_at_new_leader(id)
             history.check_new_leader(id)

@@ -1,6 +1,6 @@
 """Plays one random run on a student's cluster.
 
-Most actions are whole exchanges, because single random moves seldom elect anyone. Every run draws its own weights and
+Most actions are whole `exchanges`, because single random moves seldom elect anyone. Every run draws its own weights and
 leaves some actions out, so one run is all crashes and the next all late replies.
 """
 
@@ -8,15 +8,19 @@ import itertools
 import random
 from collections.abc import Callable
 
-from swarmtui.lab.kit import AppendEntriesReply, RequestVoteReply, Role
+from swarmtui.lab.kit import AppendEntries, AppendEntriesReply, RequestVoteReply, Role
 from swarmtui.lab.student.calm import Goal
 from swarmtui.lab.student.cluster import StudentCluster
-from swarmtui.lab.student.moves import MoveKind, Packet
+from swarmtui.lab.student.exchanges import Exchanges
+from swarmtui.lab.student.moves import MoveKind
 from swarmtui.lab.student.stages import Stage
+from swarmtui.lab.student.steering import Steering
 
 ACTION_COUNTS = (4, 8, 12, 20)
 WEIGHT_FACTORS = (0, 0, 1, 1, 3)
-CALM_CHANCE = 0.15
+RACE_MESSAGES_MAX = 14
+CALM_CHANCE = 0.1
+STEERING_CHANCE = 0.6  # in the other runs, chance may find a way that the steering does not know
 AWAITED_REPLY = {Role.CANDIDATE: RequestVoteReply, Role.LEADER: AppendEntriesReply}
 
 
@@ -25,9 +29,10 @@ class Player:
         self._cluster = cluster
         self._stage = stage
         self._draw = draw
-        self._side: set[str] = set()  # one side of the partition
-        self._delay_chance = draw.choice((0, 0, 0.1, 0.3))  # that a message of an exchange stays in flight
-        self._copy_chance = draw.choice((0, 0.3, 1))  # that a copy of a delivered message stays in flight
+        self._exchanges = Exchanges(cluster, draw)
+        self._steering = Steering(cluster, stage, self._exchanges, draw)
+        self._is_steered = draw.random() < STEERING_CHANCE
+        self._followed_signs = max(0, len(cluster.signs.found) - 1)  # a run that starts from a lead is at its last sign
         self._late_reply_chance = draw.choice((0, 0.5, 1))  # that a new leader gets late replies at once
         self._leader_timeout_chance = draw.choice((0, 0, 1))  # that a new leader's election timer expires at once
         # In half of the runs two rivals take turns to lead, so that each meets what is left of its own earlier terms.
@@ -37,27 +42,43 @@ class Player:
         """Play the run's moves. Return the goal if time is to pass after them. Raises Failed."""
         weights = {action: weight * self._draw.choice(WEIGHT_FACTORS) for action, weight in self._actions().items()}
         weights[self._lead] += 1
+        self._follow_new_signs()
         for action in self._draw.choices(list(weights), list(weights.values()), k=self._draw.choice(ACTION_COUNTS)):
             action()
+            self._follow_new_signs()
         if self._draw.random() >= CALM_CHANCE:
             return None
-        self._leave_bare_majority()
-        return Goal.COMMAND if self._stage.has_writes else Goal.LEADER
+        if self._stage.has_writes and self._draw.random() < 0.25:
+            self._leave_forked_majority()
+        else:
+            self._leave_bare_majority()
+        if self._stage.has_writes:
+            return Goal.COMMAND
+        return self._draw.choice((Goal.LEADER, Goal.LEADER_DESPITE_REPEATS))
+
+    def _follow_new_signs(self) -> None:
+        signs = self._cluster.signs.found
+        while self._is_steered and self._followed_signs < len(signs):
+            self._followed_signs += 1
+            self._steering.follow(list(signs.values())[self._followed_signs - 1])
 
     def _actions(self) -> dict[Callable[[], None], float]:
         """Return the stage's actions with their usual weights."""
         actions: dict[Callable[[], None], float] = {
             self._lead: 6,
             self._elect_any: 2,
+            self._race: 1.5,
             self._time_out: 1,
             self._replicate_any: 3,
             self._deliver_any: 3,
             self._deliver_late_replies: 3,
+            self._deliver_late_requests: 1,
             self._drop: 0.3,
             self._partition: 0.5,
         }
         if self._stage.has_writes:
             actions[self._write] = 2
+            actions[self._diverge] = 1.5
         if self._stage.has_restarts:
             actions[self._reboot] = 4
             actions[self._crash_or_restart] = 0.5
@@ -69,7 +90,7 @@ class Player:
         if self._draw.random() < 0.5:
             ids.sort(key=self._cluster.is_leader, reverse=True)
         if self._draw.random() < 0.8:
-            for id in ids[: self._cluster.majority - 1]:
+            for id in ids[: len(ids) - self._cluster.majority]:
                 self._cluster.try_move(MoveKind.CRASH, id)
 
     # ---- parts of actions ----
@@ -81,43 +102,69 @@ class Player:
         leaders = [id for id in self._cluster.ids if self._cluster.is_leader(id)]
         return self._draw.choice(leaders or self._cluster.ids)
 
-    def _deliver(self, packet: Packet) -> list[Packet]:
-        if (packet.sender in self._side) != (packet.target in self._side):
-            return []
-        kind = MoveKind.DELIVER_COPY if self._draw.random() < self._copy_chance else MoveKind.DELIVER
-        return self._cluster.try_move(kind, packet.target, packet)
-
-    def _exchange(self, id: str, packets: list[Packet], peer_count: int) -> None:
-        """Let a node talk with some of its peers: deliver its messages, their replies, and so on."""
-        for peer in self._draw.sample([peer for peer in self._cluster.ids if peer != id], peer_count):
-            waiting = [packet for packet in packets if packet.target == peer]
-            for _ in range(self._draw.choice((2, 4, 12, 12))):
-                if not waiting or self._draw.random() < self._delay_chance:
-                    break
-                packet = waiting.pop(0)
-                answers = self._deliver(packet)
-                if not isinstance(packet.message, RequestVoteReply):  # what a new leader sends is another exchange
-                    waiting += [answer for answer in answers if answer.target in (id, peer)]
-
     def _elect(self, id: str) -> bool:
+        """Let a node ask some of its peers for their votes, of which any may be late."""
         needed = self._cluster.majority - 1
-        requests = self._cluster.try_move(MoveKind.TIMEOUT, id)
-        self._exchange(id, requests, self._draw.choice((1, needed, needed, needed, needed + 1)))
+        voters = self._exchanges.peers_of(id)[: self._draw.choice((1, needed, needed, needed, needed + 1))]
+        self._exchanges.talk(id, self._cluster.try_move(MoveKind.TIMEOUT, id), voters)
         return self._cluster.is_leader(id)
 
     def _replicate(self, id: str) -> None:
-        peer_count = self._draw.choice((0, 1, 1, self._draw.randrange(len(self._cluster.ids))))
-        if peer_count:
-            self._exchange(id, self._cluster.try_move(MoveKind.HEARTBEAT, id), peer_count)
+        """Let some followers hear one heartbeat, or catch up with all or a part of the leader's log."""
+        cluster = self._cluster
+        peer_count = self._draw.choice((0, 1, 1, cluster.majority - 1, self._draw.randrange(len(cluster.ids))))
+        if not peer_count or not cluster.is_leader(id):
+            return
+        peers = self._exchanges.peers_of(id)[:peer_count]
+        if self._draw.random() < 0.3:
+            self._exchanges.talk(id, cluster.try_move(MoveKind.HEARTBEAT, id), peers)
+            return
+        last_index = len(cluster.history.logs[id]) - 1
+        index = self._draw.choice((last_index, last_index, self._draw.randint(0, last_index)))
+        for peer in peers:
+            self._exchanges.catch_up(id, peer, index)
+
+    def _lead_briefly(self, id: str, voters: list[str]) -> bool:
+        """Elect a node and give it commands that it does not replicate. Return whether it was elected."""
+        if not self._exchanges.elect(id, voters):
+            return False
+        if self._draw.random() < 0.2:  # some leaders take no command before they have heard from a majority
+            self._catch_up_with_all(id, voters)
+        for _ in range(self._draw.choice((1, 1, 2, 3))):
+            self._cluster.try_move(MoveKind.WRITE, id)
+        return True
+
+    def _fork(self, first: str, second: str, others: list[str]) -> bool:
+        """Let two nodes lead in turn, each with entries that the other lacks. Return whether both were elected."""
+        if not self._lead_briefly(first, others):
+            return False
+        if self._draw.random() < 0.4:
+            self._catch_up_with_all(first, others[-1:])
+        return self._lead_briefly(second, [*others, first])
+
+    def _leave_forked_majority(self) -> None:
+        """Leave a bare majority without a leader, in which the newest log may not be the longest."""
+        first, second, *others = self._draw.sample(self._cluster.ids, len(self._cluster.ids))
+        if self._fork(first, second, others):
+            self._catch_up_with_all(second, others)
+        for id in [second, *others][: len(self._cluster.ids) - self._cluster.majority]:
+            self._cluster.try_move(MoveKind.CRASH, id)
+
+    def _catch_up_with_all(self, id: str, peers: list[str]) -> None:
+        for peer in peers:
+            self._exchanges.catch_up(id, peer, len(self._cluster.history.logs[id]) - 1)
 
     # ---- actions ----
 
     def _lead(self) -> None:
         """Elect a node, give it a few commands, and let it copy them to some of the others."""
         id = next(self._rivals) if self._rivals else self._any_node()
-        if self._cluster.is_leader(id):  # it may not know that it has been replaced
-            self._replicate(id)
-        if not self._elect(id) and not self._elect(id):  # the first try may only teach it the current term
+        if self._draw.random() < 0.5:
+            is_elected = self._exchanges.elect(id, self._exchanges.peers_of(id)[: self._cluster.majority - 1])
+        else:
+            self._replicate(id)  # it may lead, and not know that it has been replaced
+            is_elected = self._elect(id) or self._elect(id)  # the first try may only teach it the current term
+        if not is_elected:
             return
         if self._draw.random() < self._leader_timeout_chance:
             self._cluster.try_move(MoveKind.TIMEOUT, id)
@@ -128,8 +175,32 @@ class Player:
             self._deliver_late_replies()
         self._replicate(id)
 
+    def _diverge(self) -> None:
+        """Leave two leaders with different entries that are not committed, and let the first of them lead again."""
+        first, second, *others = self._draw.sample(self._cluster.ids, len(self._cluster.ids))
+        if not self._fork(first, second, others):
+            return
+        if self._draw.random() < 0.4:
+            self._catch_up_with_all(second, [first])
+        if not self._exchanges.elect(first, [*others, second]):
+            return
+        if self._draw.random() < 0.5:
+            self._cluster.try_move(MoveKind.WRITE, first)
+        if self._draw.random() < self._late_reply_chance:
+            self._deliver_late_replies()
+        bare_majority = others[: self._cluster.majority - 1]
+        self._catch_up_with_all(first, self._draw.choice(([], bare_majority, [*others, second])))
+
     def _elect_any(self) -> None:
         self._elect(self._any_node())
+
+    def _race(self) -> None:
+        """Let two nodes start an election at once, and deliver their requests and the replies in any order."""
+        rivals = self._draw.sample(self._cluster.ids, 2)
+        waiting = [packet for id in rivals for packet in self._cluster.try_move(MoveKind.TIMEOUT, id)]
+        for _ in range(RACE_MESSAGES_MAX):
+            if waiting:
+                waiting += self._exchanges.deliver(waiting.pop(self._draw.randrange(len(waiting))))
 
     def _time_out(self) -> None:
         self._cluster.try_move(MoveKind.TIMEOUT, self._any_node())
@@ -147,9 +218,9 @@ class Player:
         if not packets:
             return
         recent_count = self._draw.choice((4, 12, len(packets)))
-        replies = self._deliver(self._draw.choice(packets[-recent_count:]))
+        replies = self._exchanges.deliver(self._draw.choice(packets[-recent_count:]))
         if replies and self._draw.random() < 0.5:
-            self._deliver(replies[0])
+            self._exchanges.deliver(replies[0])
 
     def _deliver_late_replies(self) -> None:
         """Deliver some delayed or duplicated replies to a leader or candidate, which is where they can mislead."""
@@ -164,7 +235,20 @@ class Player:
             replies = [packet for packet in replies if packet.message.term < nodes[packet.target].current_term]
         count = min(len(replies), self._draw.choice((1, 2, 8)))
         for packet in self._draw.sample(replies, count):
-            self._deliver(packet)
+            self._exchanges.deliver(packet)
+
+    def _deliver_late_requests(self) -> None:
+        """Deliver some delayed or duplicated AppendEntries that are still of their follower's term."""
+        nodes = self._cluster.nodes
+        requests = [
+            packet
+            for packet in self._cluster.in_flight.values()
+            if isinstance(packet.message, AppendEntries)
+            and packet.target in nodes
+            and packet.message.term == nodes[packet.target].current_term
+        ]
+        for packet in self._draw.sample(requests, min(len(requests), 2)):
+            self._exchanges.deliver(packet)
 
     def _drop(self) -> None:
         for number in list(self._cluster.in_flight):
@@ -186,7 +270,5 @@ class Player:
             self._cluster.try_move(MoveKind.CRASH, self._any_node())
 
     def _partition(self) -> None:
-        if self._side:
-            self._side = set()
-        else:
-            self._side = set(self._draw.sample(self._cluster.ids, self._cluster.majority - 1))
+        count = 0 if self._exchanges.side else self._cluster.majority - 1
+        self._exchanges.side = set(self._draw.sample(self._cluster.ids, count))

@@ -16,7 +16,7 @@ from swarmtui.lab.student.departures import departures
 from swarmtui.lab.student.failures import PROPERTIES, Failed, Failure, FailureKind, Interruption
 from swarmtui.lab.student.moves import Move, MoveKind, Packet
 from swarmtui.lab.student.program import Program
-from swarmtui.lab.student.records import Concern, NodeState, Remark, Sent, StudentStep
+from swarmtui.lab.student.records import Concern, Evidence, NodeState, Remark, Sent, StudentStep
 from swarmtui.lab.student.signs import DISK_SIGNS
 from swarmtui.lab.student.validation import check_entries, check_state, kit_class
 from swarmtui.lab.student.value_text import value_text
@@ -150,7 +150,7 @@ class RecordingCluster(StudentCluster):
         ]
         return StudentStep(
             node=move.node,
-            kind=move.kind,
+            kind=MoveKind.DELIVER if move.packet else move.kind,
             before=before,
             after=self.state(move.node),
             received=plain_packet(move.packet) if move.packet else None,
@@ -165,7 +165,11 @@ class RecordingCluster(StudentCluster):
         if not step.after.log:
             return ()
         signs = [
-            Remark(Concern.DISK if sign.kind in DISK_SIGNS else Concern.SAFETY, sign.sentence)
+            Remark(
+                Concern.DISK if sign.kind in DISK_SIGNS else Concern.SAFETY,
+                sign.sentence,
+                Evidence.CAUSE if sign.is_cause else Evidence.SYMPTOM,
+            )
             for sign in list(self.signs.found.values())[known_signs:]
         ]
         return (*departures(step, len(self.ids)), *signs)

@@ -6,6 +6,7 @@ from typing import Any
 
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.lab.script import Script, ScriptStep
+from swarmtui.lab.student.calm import Goal
 from swarmtui.lab.student.failures import PROPERTIES, Failure, FailureKind
 from swarmtui.lab.student.records import NodeState, PlayedMove, StageResult, StageStatus, StudentStep, Verdict
 from swarmtui.lab.student.sentences import cause_text, changes_text, lines_text, sent_texts, state_fields
@@ -122,11 +123,15 @@ def _first_wrong_lines(verdict: Verdict, suspects: Sequence[Suspect]) -> Iterato
     if suspects:
         first = suspects[0]
         place = f"at move {first.move}" if first.move else "when the nodes start"
+        if not first.is_cause:
+            yield f"The first sign is {place}: {' '.join(first.sentences)}"
+            yield "That is only a symptom: the lab does not know which lines cause it."
+            return
         yield f"It first goes wrong {place}: {' '.join(first.sentences)}"
         if first.step.lines:
             yield f"The lines that ran in that step: {lines_text(first.step.lines)}"
-    elif verdict.failure and verdict.failure.kind in PROPERTIES and verdict.played:
-        yield f"No step before move {len(verdict.played) - 1} departs from Figure 2 in a way that the lab knows."
+    elif verdict.failure and not verdict.failure.traceback and len(verdict.played) > 1:
+        yield "That is only a symptom: no step departs from the paper in a way that the lab knows."
 
 
 def _run_lines(played: Sequence[PlayedMove], suspects: Sequence[Suspect]) -> Iterator[str]:
@@ -157,7 +162,8 @@ def _step_lines(step: StudentStep, suspects: Sequence[Suspect], *, is_last: bool
 
 
 def _calm_lines(number: int, move: PlayedMove, suspects: Sequence[Suspect]) -> Iterator[str]:
-    yield f"{number:3}. The messages in flight are lost. From now on the network is good, and time passes."
+    kept = ", except requests that must be refused" if move.move == Goal.LEADER_DESPITE_REPEATS.value else ""
+    yield f"{number:3}. The messages in flight are lost{kept}. From now on the network is good, and time passes."
     shown = set(range(min(FIRST_CALM_STEPS, len(move.steps))))
     for position, step in enumerate(move.steps):
         if any(suspect.step is step for suspect in suspects):

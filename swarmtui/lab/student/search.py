@@ -16,7 +16,7 @@ from swarmtui.lab.student.runs import Outcome, Run, finish, replay
 from swarmtui.lab.student.signs import DISK_SIGNS, SignKind
 from swarmtui.lab.student.stages import Stage
 
-SIZES = (3, 5)  # some mistakes need five nodes, such as counting one vote twice
+SIZES = (3, 3, 4, 5, 5)  # taking half for a majority needs four nodes, and counting one vote twice at least four
 LEADS_KEPT = 20  # for each combination of signs
 LEAD_CHANCE = 0.5
 

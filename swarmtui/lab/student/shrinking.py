@@ -15,7 +15,7 @@ OTHER_RUNS_CALLS_MAX = 100_000
 PATIENCE = 0.125  # a wait for progress is the slowest part of a run, so only the result gets the whole of it
 SHORT_ENOUGH_MOVES = 10
 SMALLEST_SIZE = 3
-MOSTLY_SMALL_SIZES = (3, 3, 3, 5)
+MOSTLY_SMALL_SIZES = (3, 3, 3, 4, 5)
 
 
 def shortest(program: Program, stage: Stage, found: Outcome, seed: str, has_time: Callable[[], bool]) -> Outcome:
@@ -67,9 +67,9 @@ def _simpler_runs(run: Run) -> Iterator[Run]:
         for start in range(0, len(moves), length):
             yield run._replace(moves=moves[:start] + moves[start + length :])
         length //= 2
-    if run.size > SMALLEST_SIZE:
-        ids = [f"n{number}" for number in range(1, run.size + 1)]
-        for kept in itertools.combinations(ids, SMALLEST_SIZE):
+    ids = [f"n{number}" for number in range(1, run.size + 1)]
+    for size in range(SMALLEST_SIZE, run.size):
+        for kept in itertools.combinations(ids, size):
             yield _renamed(run, dict(zip(kept, ids, strict=False)))
     for position, move in enumerate(moves):
         if move.kind is MoveKind.DELIVER_COPY:

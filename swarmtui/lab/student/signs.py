@@ -15,6 +15,7 @@ from swarmtui.lab.student.sentences import entry_text
 
 class SignKind(enum.Enum):
     TWO_VOTES = enum.auto()
+    VOTE_FORGOTTEN = enum.auto()
     TOO_FEW_VOTES = enum.auto()
     MATCH_INDEX_TOO_HIGH = enum.auto()
     COMMIT_CAN_BE_UNDONE = enum.auto()
@@ -31,13 +32,19 @@ class Sign(NamedTuple):
     kind: SignKind
     node: str  # whose step showed it
     sentence: str
+    other: str = ""  # the peer that it is about
+    is_cause: bool = False  # the step itself is wrong, and does not only show an earlier mistake
 
 
 class Signs:
-    """`found` has the first sign of each kind, in order of occurrence."""
+    """`found` has the first sign of each kind, in order of occurrence.
+
+    `overrated_index` is the last match_index that was too high.
+    """
 
     def __init__(self, history: Properties, disks: Mapping[str, Disk]) -> None:
         self.found: dict[SignKind, Sign] = {}
+        self.overrated_index = 0
         self._history = history
         self._nodes = history.nodes
         self._disks = disks
@@ -51,7 +58,15 @@ class Signs:
         elif isinstance(message, AppendEntriesReply) and message.success:
             end = message.match_index + 1
             if list(self._disks[id].log[:end]) != self._nodes[id].log[:end]:
-                self._add(SignKind.ENTRIES_NOT_ON_DISK, id, f"{id} confirms entries that it has not persisted.")
+                sentence = f"{id} confirms entries that it has not persisted."
+                self._add(SignKind.ENTRIES_NOT_ON_DISK, id, sentence, is_cause=True)
+
+    def look_at_vote_of(self, id: str) -> None:
+        node = self._nodes[id]
+        if node.voted_for is None and (id, node.current_term) in self._votes:
+            self._add(
+                SignKind.VOTE_FORGOTTEN, id, f"{id} no longer knows that it has voted in term {node.current_term}."
+            )
 
     def look_at_new_leader(self, id: str) -> None:
         self._look_at_vote(id, id)
@@ -75,7 +90,8 @@ class Signs:
                 continue
             if index >= len(leader.log) or not has_entry(self._history.logs[peer], index, leader.log[index]):
                 sentence = f"{id}'s match_index for {peer} is {index}, but their logs do not match that far."
-                self._add(SignKind.MATCH_INDEX_TOO_HIGH, id, sentence)
+                self.overrated_index = index
+                self._add(SignKind.MATCH_INDEX_TOO_HIGH, id, sentence, other=peer)
 
     def look_at_last_committed(self, id: str) -> None:
         index = len(self._history.committed) - 1
@@ -88,6 +104,11 @@ class Signs:
         elif rival := self._electable_without(index, entry, {id: disk.log for id, disk in self._disks.items()}):
             danger = f"too few have persisted it: after a crash, {rival} could be elected without it"
             self._add(SignKind.COMMIT_NOT_ON_DISKS, id, f"{entry_text(index, entry)} is committed, but {danger}.")
+
+    def electable_without_last_committed(self) -> str:
+        """Return a node that could be elected although it lacks the last committed entry, or ""."""
+        index = len(self._history.committed) - 1
+        return self._electable_without(index, self._history.committed[index].entry, self._history.logs)
 
     def _electable_without(self, index: int, entry: Entry, logs: Mapping[str, Sequence[Entry]]) -> str:
         """Return a node without the entry whose log is as up-to-date as those of a majority, or ""."""
@@ -107,7 +128,8 @@ class Signs:
         disk = self._disks[voter]
         if (disk.current_term, disk.voted_for) != (term, candidate):
             sentence = f"{voter}'s vote for {candidate} in term {term} counts, but {voter} has not persisted it."
-            self._add(SignKind.VOTE_NOT_ON_DISK, voter, sentence)
+            # A candidate's own vote counts in a later step than the one that should have persisted it.
+            self._add(SignKind.VOTE_NOT_ON_DISK, voter, sentence, is_cause=voter != candidate)
 
-    def _add(self, kind: SignKind, id: str, sentence: str) -> None:
-        self.found.setdefault(kind, Sign(kind, id, sentence))
+    def _add(self, kind: SignKind, id: str, sentence: str, *, other: str = "", is_cause: bool = False) -> None:
+        self.found.setdefault(kind, Sign(kind, id, sentence, other, is_cause))

@@ -15,9 +15,9 @@ class Stage(NamedTuple):
 
 
 STAGES = (
-    Stage("elections", 1000, has_writes=False, has_restarts=False),
-    Stage("replication", 5000, has_writes=True, has_restarts=False),
-    Stage("crashes", 4000, has_writes=True, has_restarts=True),
+    Stage("elections", 500, has_writes=False, has_restarts=False),
+    Stage("replication", 2500, has_writes=True, has_restarts=False),
+    Stage("crashes", 1000, has_writes=True, has_restarts=True),
 )
 
 

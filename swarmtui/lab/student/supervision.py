@@ -4,7 +4,7 @@ import io
 import linecache
 import signal
 import traceback
-from collections.abc import Callable, Iterator
+from collections.abc import Buffer, Callable, Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from types import FrameType
 
@@ -22,10 +22,19 @@ ERROR_LETTERS_MAX = 300
 TRACEBACK_LINES_MAX = 6
 
 
-class Printed(io.TextIOBase):
-    """Stands in for standard output and error. It keeps the beginning of what was written since the last `take`."""
+class _Discarded(io.BytesIO):
+    def write(self, data: Buffer, /) -> int:
+        return memoryview(data).nbytes
+
+
+class Printed(io.TextIOWrapper):
+    """Stands in for standard output and error. It keeps the beginning of what was written since the last `take`.
+
+    It is a real text file, so that code may call `reconfigure`. What is written to its `buffer` is not kept.
+    """
 
     def __init__(self) -> None:
+        super().__init__(_Discarded(), encoding="utf-8")
         self._text = ""
 
     def write(self, text: str) -> int:

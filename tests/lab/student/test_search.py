@@ -1,23 +1,67 @@
 """The search finds every planted mistake, says where it goes wrong, and blames no right solution."""
 
+import difflib
+import random
+
 import pytest
 
 from swarmtui.lab.student.failures import FailureKind
 from swarmtui.lab.student.records import StageStatus
+from swarmtui.lab.student.report import report_text
 from swarmtui.lab.student.runs import Outcome
 from swarmtui.lab.student.scripted import ScriptedRun
 from swarmtui.lab.student.stages import STAGES
 from swarmtui.lab.student.suspects import find_suspects
-from tests.lab.student.mistakes import MISTAKES, VARIANTS, edited_solution, stage_of
+from tests.lab.student.mistakes import HARMLESS, MISTAKES, VARIANTS, edited_solution, fitting_pairs, planted, stage_of
 from tests.lab.student.programs import examine, loaded, search, short_stages
 
 ELECTIONS, REPLICATION, CRASHES = STAGES
+HARMFUL_PAIRS = [pair for pair in fitting_pairs() if pair not in HARMLESS]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", MISTAKES)
 def test_each_mistake_is_found(name):
     assert isinstance(search(edited_solution(MISTAKES[name]), stage_of(name)), Outcome)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("variant", "mistake"), random.Random(1).sample(HARMFUL_PAIRS, 20))
+def test_a_mistake_is_found_in_another_style(variant, mistake):
+    assert isinstance(search(planted(variant, mistake), stage_of(mistake)), Outcome)
+
+
+@pytest.mark.parametrize(
+    ("variant", "mistake"),
+    [
+        ("retries-only-with-heartbeats", "commits-old-terms"),
+        ("solution", "half-is-a-majority"),
+        ("solution", "refused-vote-resets-timer"),
+        ("solution", "old-leader-resets-timer"),
+    ],
+)
+def test_the_search_has_slow_retries_four_nodes_and_repeated_requests(variant, mistake):
+    assert isinstance(search(planted(variant, mistake), stage_of(mistake)), Outcome)
+
+
+def test_a_report_that_knows_only_a_symptom_names_no_lines():
+    verdict = examine(edited_solution(MISTAKES["own-copy-not-counted"]), [REPLICATION])
+    report = report_text("my_raft.py", 1, verdict)
+    assert "has not committed" in report
+    assert "That is only a symptom" in report
+    assert "lines that ran" not in report
+
+
+def changed_functions(source: str) -> set[str]:
+    """Return the names of the functions in which the source differs from the solution."""
+    changed = set()
+    function = ""
+    for line in difflib.ndiff(edited_solution([]).splitlines(), source.splitlines()):
+        if " def " in line:
+            function = line.split("def ")[1].partition("(")[0]
+        if line.startswith(("+", "-")):
+            changed.add(function)
+    return changed
 
 
 @pytest.mark.release
@@ -32,7 +76,10 @@ def test_each_mistake_is_found_on_ten_seeds(name):
 def test_the_run_of_each_mistake_is_short_and_has_a_step_to_look_at(name):
     verdict = examine(edited_solution(MISTAKES[name]), [stage_of(name)])
     assert 0 < len(verdict.played) <= 45
-    assert find_suspects(verdict.played) or verdict.failure.traceback
+    suspects = find_suspects(verdict.played)
+    assert suspects or verdict.failure.traceback
+    if suspects and suspects[0].is_cause:
+        assert suspects[0].step.lines.keys() & changed_functions(edited_solution(MISTAKES[name]))
 
 
 @pytest.mark.slow
