@@ -1,22 +1,30 @@
 """All that you need to write Raft as in Figure 2 of the paper. Subclass `Node`, and call your class `Raft`.
 
+To go on, subclass `ServiceNode`, which answers clients (section 8), and then `SnapshotNode` (section 7).
+
 A node has no network, disk or clock of its own. The lab calls one handler at a time, and sends the node's messages when
 the handler returns. Messages may be lost, delayed, reordered or duplicated. A crash loses all that was not persisted.
 """
 
 import enum
-from dataclasses import dataclass
+from collections.abc import Hashable
+from dataclasses import dataclass, field
 
 __all__ = [
     "AppendEntries",
     "AppendEntriesReply",
     "Disk",
     "Entry",
+    "InstallSnapshot",
     "Message",
     "Node",
+    "Request",
     "RequestVote",
     "RequestVoteReply",
     "Role",
+    "ServiceNode",
+    "Snapshot",
+    "SnapshotNode",
 ]
 
 
@@ -27,11 +35,29 @@ class Role(enum.StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
+class Request:
+    """A client asks to append `word` to the text, or to read the text if `word` is None. Its serials count from 1."""
+
+    client: str
+    serial: int
+    word: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class Snapshot:
+    """Stands for the entries up to `index`, the last of which has `term`. `data` is your state machine's state."""
+
+    index: int = 0
+    term: int = 0
+    data: Hashable = field(default=None, repr=False)
+
+
+@dataclass(frozen=True, slots=True)
 class Entry:
     """An entry of the log. Its index is its position in `Node.log`."""
 
     term: int
-    command: str | None = None  # None is a no-op
+    command: str | Request | None = None  # None is a no-op
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +94,16 @@ class AppendEntriesReply:
     conflict_index: int = 0  # on failure, if you like: where the leader should try next (end of section 5.3)
 
 
-Message = RequestVote | RequestVoteReply | AppendEntries | AppendEntriesReply
+@dataclass(frozen=True, slots=True)
+class InstallSnapshot:
+    """Figure 13, in one piece. Its reply is an AppendEntriesReply whose `match_index` is the snapshot's index."""
+
+    term: int
+    leader_id: str
+    snapshot: Snapshot
+
+
+Message = RequestVote | RequestVoteReply | AppendEntries | AppendEntriesReply | InstallSnapshot
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,6 +113,7 @@ class Disk:
     current_term: int = 0
     voted_for: str | None = None
     log: tuple[Entry, ...] = (Entry(0),)
+    snapshot: Snapshot = Snapshot()
 
 
 class Node:
@@ -101,7 +137,7 @@ class Node:
         # What the node has asked for. Only the lab uses these.
         self.lab_disk = disk
         self.lab_sent: list[tuple[str, Message]] = []
-        self.lab_applied: list[tuple[int, str | None]] = []
+        self.lab_applied: list[tuple[int, str | Request | Snapshot | None]] = []
         self.lab_timer_was_reset = False
 
     # ---- write these ----
@@ -119,7 +155,7 @@ class Node:
         raise NotImplementedError("write on_heartbeat_timeout")
 
     def on_message(self, sender: str, message: Message) -> None:
-        """One of the four messages has arrived from the peer `sender`."""
+        """A request or a reply has arrived from the peer `sender`."""
         raise NotImplementedError("write on_message")
 
     def on_client_command(self, command: str) -> None:
@@ -138,10 +174,46 @@ class Node:
         """Make the election timer expire after a random time between 150 and 300 ms from now."""
         self.lab_timer_was_reset = True
 
-    def apply(self, index: int, command: str | None) -> None:
+    def apply(self, index: int, command: str | Request | None) -> None:
         """Give a committed entry, even a no-op, to the state machine. After a crash, begin again at index 1."""
         self.lab_applied.append((index, command))
 
     def persist(self) -> None:
         """Write `current_term`, `voted_for` and `log`, as they are now, to the disk."""
         self.lab_disk = Disk(self.current_term, self.voted_for, tuple(self.log))
+
+
+class ServiceNode(Node):
+    """A server that also answers clients. Its state machine is yours to write: a text, which is a tuple of words."""
+
+    def __init__(self, id: str, peers: tuple[str, ...], disk: Disk) -> None:
+        super().__init__(id, peers, disk)
+        self.lab_answers: list[tuple[Request, tuple[str, ...]]] = []
+
+    def on_request(self, request: Request) -> None:
+        """A client asks. It has one request at a time, and repeats it at any server until it hears an answer."""
+        raise NotImplementedError("write on_request")
+
+    def answer(self, request: Request, text: tuple[str, ...]) -> None:
+        """Tell the client the text as it was right after its request took effect. The answer may be lost."""
+        self.lab_answers.append((request, text))
+
+
+class SnapshotNode(ServiceNode):
+    """A server that also compacts its log. `log[0]` is Entry(snapshot.term), and entry i is log[i - snapshot.index]."""
+
+    def __init__(self, id: str, peers: tuple[str, ...], disk: Disk) -> None:
+        super().__init__(id, peers, disk)
+        self.snapshot = disk.snapshot
+
+    def on_compact(self) -> None:
+        """The log is too long: replace all entries up to `last_applied` by a snapshot."""
+        raise NotImplementedError("write on_compact")
+
+    def restore(self, index: int) -> None:
+        """Say that the state machine now has the state of the snapshot of this index. Apply `index + 1` next."""
+        self.lab_applied.append((index, self.snapshot))
+
+    def persist(self) -> None:
+        """Write `current_term`, `voted_for`, `log` and `snapshot`, as they are now, to the disk."""
+        self.lab_disk = Disk(self.current_term, self.voted_for, tuple(self.log), self.snapshot)

@@ -18,6 +18,10 @@ CAUSES = {
     MoveKind.TIMEOUT: Cause.TIMEOUT,
     MoveKind.HEARTBEAT: Cause.HEARTBEAT,
     MoveKind.WRITE: Cause.WRITE,
+    MoveKind.APPEND: Cause.WRITE,
+    MoveKind.READ: Cause.READ,
+    MoveKind.RETRY: Cause.WRITE,
+    MoveKind.COMPACT: Cause.SNAPSHOT_TAKEN,
     MoveKind.DELIVER: Cause.MESSAGE,
     MoveKind.CRASH: Cause.FAULT,
     MoveKind.START: Cause.START,
@@ -47,6 +51,10 @@ def shown_message(message: kit.Message, sender: str, target: str, number: int = 
             shown.kind = MessageKind.APPEND_REPLY
             shown.is_accepted = message.success
             shown.index = message.match_index if message.success else 0
+        case kit.InstallSnapshot():
+            shown.kind = MessageKind.SNAPSHOT
+            shown.index = message.snapshot.index
+            shown.log_term = message.snapshot.term
     return shown
 
 
@@ -102,7 +110,7 @@ class StudentJournal:
         return step
 
     def _node_step(self, own: StudentStep) -> Step:
-        step = self._new_step(own.node, CAUSES[own.kind])
+        step = self._new_step(own.node, Cause.READ if own.request and own.request.word is None else CAUSES[own.kind])
         if packet := own.received:
             step.received = shown_packet(packet)
             if isinstance(packet.message, kit.RequestVoteReply) and packet.message.vote_granted:
@@ -133,7 +141,8 @@ class StudentJournal:
             term=state.current_term,
             vote=state.voted_for or "",
             leader="",
-            first=1,
+            first=state.snapshot_index + 1,
+            snapshot=state.snapshot_index,
             last=len(entries),
             durable=len(list(on_disk)),
             commit=max(0, min(state.commit_index, len(entries))),

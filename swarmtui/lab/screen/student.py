@@ -6,9 +6,17 @@ from swarmtui.console.drawing.caption import CAPTION_ROWS_MIN, caption_frame, wr
 from swarmtui.console.drawing.ink import CHANGED, PLAIN, Line, Pen, Span, shorten
 from swarmtui.console.drawing.log_boxes import CHANGE_MARK
 from swarmtui.console.raft_screen.block import Block
-from swarmtui.lab.student.records import StudentStep
+from swarmtui.lab.student.records import ClientState, StudentStep
 from swarmtui.lab.student.report import failure_lines
-from swarmtui.lab.student.sentences import cause_text, lines_text, sent_texts, state_fields, step_sentence
+from swarmtui.lab.student.sentences import (
+    answer_text,
+    cause_text,
+    lines_text,
+    sent_texts,
+    state_fields,
+    step_sentence,
+    words_text,
+)
 from swarmtui.lab.student_run import StudentRun
 
 WELCOME = (
@@ -81,6 +89,8 @@ def draw_own_state(run: StudentRun, selected_node: str, width: int, height: int)
     if any(state.variables for state in run.nodes.values()):
         for id in ids:
             block.add(_variables_row(run, id, step if step and step.node == id else None, width), id)
+    if clients := _clients(run):
+        block.add(_clients_row(clients, width))
     printed = step.printed if step else [f"{own.node}: {line}" for own in run.shown_steps for line in own.printed]
     rows_max = ROOMY_PRINTED_ROWS_MAX if is_roomy else PRINTED_ROWS_MAX
     for number, line in enumerate(printed[:rows_max], 1):
@@ -88,6 +98,22 @@ def draw_own_state(run: StudentRun, selected_node: str, width: int, height: int)
         pen = Pen(width).write_padded(" prints" if number == 1 else "", LABEL_WIDTH, "quiet")
         block.add(pen.write(shorten(line, pen.room - len(more))).write(more, "key").line())
     return block
+
+
+def _clients(run: StudentRun) -> tuple[ClientState, ...]:
+    steps = [*(step for record in run.records[:-1] for step in record.steps), *run.shown_steps]
+    return steps[-1].clients if steps else ()
+
+
+def _clients_row(clients: tuple[ClientState, ...], width: int) -> Line:
+    """Show each client's last request with its answer."""
+    pen = Pen(width).write_padded(" clients", LABEL_WIDTH, "quiet")
+    share = pen.room // len(clients) - 2
+    for request, answer in clients:
+        asked = f"{request.client} {'read' if request.word is None else f'append {request.word}'}: "
+        result = shorten(words_text(answer.text), max(1, share - len(asked))) if answer else "waits"
+        pen.write(asked, "strong").write(result, PLAIN if answer else "warn").skip(2)
+    return pen.line()
 
 
 def _variables_row(run: StudentRun, id: str, step: StudentStep | None, width: int) -> Line:
@@ -124,6 +150,7 @@ def step_page(run: StudentRun) -> list[str]:
 def _step_lines(step: StudentStep, *, has_lines: bool) -> Iterator[str]:
     yield f"{cause_text(step)}."
     yield from (f"  It sends {text}." for text in sent_texts(step))
+    yield from (f"  {answer_text(answer)}." for answer in step.answers)
     if step.has_reset_timer:
         yield "  It resets its election timer."
     yield from (f"  It prints: {line}" for line in step.printed)

@@ -10,14 +10,14 @@ from pathlib import Path
 from swarmtui.lab.student.failures import Failure, FailureKind
 from swarmtui.lab.student.process import StudentProcess
 from swarmtui.lab.student.records import Examine, Progress, StageResult, StageStatus, Verdict
-from swarmtui.lab.student.stages import STAGES, with_remaining_stages
+from swarmtui.lab.student.stages import FIRST_STAGE_NAMES, with_remaining_stages
 
 
 def examine_files(paths: Sequence[Path], request: Examine) -> Iterator[tuple[int, Progress | Verdict]]:
     """Yield the progress and finally the verdict of each file, with its position in `paths`."""
     waiting = list(enumerate(paths))
     running: dict[int, StudentProcess] = {}
-    progress = dict.fromkeys(range(len(paths)), Progress((), 0, 0))
+    progress = dict.fromkeys(range(len(paths)), Progress(FIRST_STAGE_NAMES, (), 0, 0))
     with ExitStack() as processes:
         while waiting or running:
             while waiting and len(running) < (os.process_cpu_count() or 1):
@@ -46,6 +46,6 @@ def _wait_for_answers(running: dict[int, StudentProcess]) -> list[int]:
 def _broken_off(progress: Progress, failure: Failure) -> Verdict:
     """Return the verdict of a test that could not begin or go on."""
     if failure.kind is FailureKind.DOES_NOT_LOAD:
-        return Verdict(with_remaining_stages(()), failure)
-    current = StageResult(STAGES[len(progress.finished)].name, StageStatus.FAILED, progress.runs)
-    return Verdict(with_remaining_stages((*progress.finished, current)), failure)
+        return Verdict(with_remaining_stages((), progress.stages), failure)
+    current = StageResult(progress.stages[len(progress.finished)], StageStatus.FAILED, progress.runs)
+    return Verdict(with_remaining_stages((*progress.finished, current), progress.stages), failure)

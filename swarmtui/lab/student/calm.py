@@ -10,16 +10,19 @@ import itertools
 import random
 from typing import NamedTuple
 
-from swarmtui.lab.kit import AppendEntries, RequestVote
+from swarmtui.lab.kit import AppendEntries, InstallSnapshot, RequestVote
+from swarmtui.lab.student.clients import CLIENT_IDS
 from swarmtui.lab.student.cluster import StudentCluster
 from swarmtui.lab.student.failures import Failed, FailureKind
 from swarmtui.lab.student.moves import MoveKind, Packet
+from swarmtui.lab.student.sentences import request_text
 from swarmtui.util.prose import join_names
 
 HEARTBEAT_MS = 50
 ELECTION_MS = (150, 300)
 DELAY_MS = (1, 10)
 REPEAT_MS = 100  # less than the shortest election timeout
+RETRY_MS = 200  # of a client
 STEADY_MS = 600  # how long one leader must stay: twice the longest election timeout
 CALM_MS = 20_000
 EVENTS_MAX = 24_000
@@ -30,6 +33,7 @@ class Goal(enum.Enum):
 
     LEADER = "calm"  # a leader stays, and all running nodes are in its term
     COMMAND = "calm write"  # they also apply a client's command
+    ANSWERS = "calm clients"  # as LEADER, and the last request of each client is answered anew, and then a read
     LEADER_DESPITE_REPEATS = "calm repeat"  # as LEADER, while requests that must be refused arrive again and again
 
 
@@ -73,7 +77,7 @@ def requests_to_refuse(cluster: StudentCluster) -> list[Packet]:
     for packet in cluster.in_flight.values():
         node = cluster.nodes.get(packet.target)
         request = packet.message
-        if node is None or not isinstance(request, RequestVote | AppendEntries):
+        if node is None or not isinstance(request, RequestVote | AppendEntries | InstallSnapshot):
             continue
         is_vote = isinstance(request, RequestVote)
         is_vote_taken = is_vote and request.term == node.current_term and node.voted_for not in (None, packet.sender)
@@ -100,6 +104,10 @@ class _Calm:
         self._first_term = self._highest_term()
         self._leadership: _Leadership | None = None
         self._command = ""  # the one that the current leader has taken
+        self._has_read = False
+        self._next_retry_ms = 0.0
+        if goal is Goal.ANSWERS:
+            cluster.clients.answers.clear()  # they count as lost
 
     def run(self, patience: float) -> None:
         for _ in range(int(EVENTS_MAX * patience)):
@@ -125,8 +133,8 @@ class _Calm:
     def _schedule(self, delay_ms: float, id: str, packet: Packet | None = None, *, is_repeated: bool = False) -> None:
         heapq.heappush(self._events, _Event(self._now_ms + delay_ms, next(self._order), id, packet, is_repeated))
 
-    def _move(self, kind: MoveKind, id: str, packet: Packet | None = None) -> None:
-        for sent in self._cluster.try_move(kind, id, packet):
+    def _move(self, kind: MoveKind, id: str, packet: Packet | None = None, *, client: str = "") -> None:
+        for sent in self._cluster.try_move(kind, id, packet, client=client):
             self._schedule(self._random.uniform(*DELAY_MS), sent.target, sent)
         self._follow_timer(id)
 
@@ -152,10 +160,24 @@ class _Calm:
         if self._goal is Goal.COMMAND and not self._command and self._leadership.leader == id:
             self._move(MoveKind.WRITE, id)
             # A new leader may refuse commands for a while, and then the client tries again.
-            if any(entry.command == self._cluster.last_command for entry in node.log):
+            if any(entry.command == self._cluster.last_command for entry in self._cluster.history.logs[id]):
                 self._command = self._cluster.last_command
+        if self._goal is Goal.ANSWERS and self._leadership.leader == id and self._now_ms >= self._next_retry_ms:
+            self._ask(id)
         if self._cluster.is_leader(id):
             self._move(MoveKind.HEARTBEAT, id)
+
+    def _ask(self, id: str) -> None:
+        self._next_retry_ms = self._now_ms + RETRY_MS
+        waiting = self._waiting_clients()
+        for client in waiting:
+            self._move(MoveKind.RETRY, id, client=client)
+        if not waiting and not self._has_read:
+            self._has_read = True
+            self._move(MoveKind.READ, id, client=CLIENT_IDS[0])
+
+    def _waiting_clients(self) -> list[str]:
+        return [client for client in CLIENT_IDS if self._cluster.clients.is_waiting(client)]
 
     def _is_done(self, id: str) -> bool:
         leadership = self._leadership
@@ -163,6 +185,8 @@ class _Calm:
             return False
         if not self._cluster.is_leader(id) or self._in_other_terms(leadership.term):
             return False
+        if self._goal is Goal.ANSWERS:
+            return self._has_read and not self._waiting_clients()
         return self._goal is not Goal.COMMAND or not self._without_command()
 
     def _highest_term(self) -> int:
@@ -196,6 +220,9 @@ class _Calm:
             return f"no leader stays for {STEADY_MS} ms, and the term rises by {new_terms}"
         if others := self._in_other_terms(leadership.term):
             return f"the term of the leader {leadership.leader} is not adopted by {join_names(others)}"
+        if self._goal is Goal.ANSWERS:
+            requests = [request_text(self._cluster.clients.earlier_request(id)) for id in self._waiting_clients()]
+            return f"the leader {leadership.leader} is asked again and again, but nobody answers {join_names(requests)}"
         if not self._command:
             return f"the leader {leadership.leader} does not add a client's command to its log"
         lagging = join_names(self._without_command())

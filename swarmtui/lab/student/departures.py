@@ -7,7 +7,15 @@ remark that is neither a symptom nor a hint.
 
 from collections.abc import Iterator
 
-from swarmtui.lab.kit import AppendEntries, AppendEntriesReply, Entry, RequestVote, RequestVoteReply, Role
+from swarmtui.lab.kit import (
+    AppendEntries,
+    AppendEntriesReply,
+    Entry,
+    InstallSnapshot,
+    RequestVote,
+    RequestVoteReply,
+    Role,
+)
 from swarmtui.lab.student.moves import MoveKind
 from swarmtui.lab.student.properties import has_entry
 from swarmtui.lab.student.records import Concern, Evidence, NodeState, Remark, StudentStep
@@ -25,7 +33,14 @@ def departures(step: StudentStep, size: int) -> list[Remark]:
     """Return how a step whose handler has returned departs from Figure 2, in a cluster of `size` nodes."""
     if step.after.role is None:
         return []
-    found = [*_terms_and_votes(step), *_requests(step), *_received(step), *_commits(step, size), *_timers(step)]
+    found = [
+        *_terms_and_votes(step),
+        *_requests(step),
+        *_received(step),
+        *_commits(step, size),
+        *_timers(step),
+        *_compaction(step),
+    ]
     return [remark._replace(sentence=f"{step.node} {remark.sentence}.") for remark in dict.fromkeys(found)]
 
 
@@ -102,6 +117,8 @@ def _received(step: StudentStep) -> Departures:
             yield from _vote_request(step, message)
         case AppendEntries():
             yield from _append_request(step, message)
+        case InstallSnapshot():
+            yield from _snapshot_request(step, message)
         case RequestVoteReply(vote_granted=False) if before.role is not Role.LEADER and after.role is Role.LEADER:
             yield Remark(SAFETY, "becomes leader on a reply that refuses the vote")
         case AppendEntriesReply() if before.role is Role.LEADER and after.role is Role.LEADER:
@@ -163,7 +180,8 @@ def _append_request(step: StudentStep, request: AppendEntries) -> Departures:
             )
         return
     if reply is not None and not is_accepted:
-        yield Remark(PROGRESS, f"refuses the request, although its log matches at index {previous}")
+        evidence = HINT if previous < step.before.snapshot_index else Evidence.CAUSE
+        yield Remark(PROGRESS, f"refuses the request, although its log matches at index {previous}", evidence)
     if reply is None and request.entries:
         yield Remark(PROGRESS, "does not reply to entries that match its log")
     if reply is not None and is_accepted:
@@ -197,6 +215,30 @@ def _accepted_append(step: StudentStep, request: AppendEntries, reply: AppendEnt
         yield Remark(
             PROGRESS, f"has commit_index {commit_index}, although the leader has committed its entry {allowed}", HINT
         )
+
+
+def _snapshot_request(step: StudentStep, request: InstallSnapshot) -> Departures:
+    reply = next((sent.message for sent in step.sent if isinstance(sent.message, AppendEntriesReply)), None)
+    index = request.snapshot.index
+    log = step.before.log
+    is_match = 0 <= index < len(log) and log[index].term == request.snapshot.term
+    if reply is None:
+        yield Remark(PROGRESS, "does not reply to the snapshot")
+    elif reply.success and reply.match_index > max(index, step.after.commit_index):
+        yield Remark(
+            SAFETY, f"reports match_index={reply.match_index}, but the snapshot shows a match only up to {index}"
+        )
+    if is_match and len(step.after.log) < len(log):
+        yield Remark(SAFETY, f"deletes the entries after the snapshot, although its log matches at index {index}")
+    if not is_match and step.after.snapshot_index == index < step.after.last_index:
+        yield Remark(SAFETY, f"keeps entries after the snapshot, although its log does not match at index {index}")
+    if step.after.commit_index < step.before.commit_index:
+        yield Remark(SAFETY, f"lowers commit_index to {step.after.commit_index} for an old snapshot")
+
+
+def _compaction(step: StudentStep) -> Departures:
+    if step.kind is MoveKind.COMPACT and step.after.log != step.before.log:
+        yield Remark(SAFETY, "changes which entries follow its snapshot")
 
 
 def _merged(log: tuple[Entry, ...], request: AppendEntries) -> tuple[Entry, ...]:

@@ -35,7 +35,7 @@ class Exchanges:
         return peers
 
     def deliver(self, packet: Packet, *, keeps_copy: bool = False) -> list[Packet]:
-        if not self._is_connected(packet.sender, packet.target):
+        if packet.number not in self._cluster.in_flight or not self._is_connected(packet.sender, packet.target):
             return []
         keeps_copy = keeps_copy or self._draw.random() < self._copy_chance
         return self._cluster.try_move(MoveKind.DELIVER_COPY if keeps_copy else MoveKind.DELIVER, packet.target, packet)

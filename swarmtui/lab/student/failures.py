@@ -10,6 +10,9 @@ class FailureKind(enum.StrEnum):
     LOG_MATCHING = "Log Matching"
     LEADER_COMPLETENESS = "Leader Completeness"
     STATE_MACHINE_SAFETY = "State Machine Safety"
+    EXACTLY_ONCE = "Exactly Once"
+    LINEARIZABILITY = "Linearizability"
+    WRONG_SNAPSHOT = "Wrong snapshot"
     NO_PROGRESS = "No progress"
     EXCEPTION = "Exception"
     NOT_WRITTEN = "Not written yet"
@@ -30,6 +33,15 @@ PROPERTIES = {
     FailureKind.STATE_MACHINE_SAFETY: "All nodes apply the same commands in the same order.",
 }
 """What each property of the paper's Figure 3 requires."""
+
+CLIENT_PROPERTIES = {
+    FailureKind.EXACTLY_ONCE: "A request takes effect once, however often it is sent.",
+    FailureKind.LINEARIZABILITY: "Each request takes effect at one moment between its sending and its answer.",
+}
+"""What section 8 requires."""
+
+FOUND_AFTER_HANDLER = frozenset({*PROPERTIES, *CLIENT_PROPERTIES, FailureKind.WRONG_SNAPSHOT})
+"""The failures that do not stop a handler halfway."""
 
 
 class CodeLine(NamedTuple):

@@ -16,10 +16,17 @@ class MoveKind(enum.Enum):
     TIMEOUT = enum.auto()  # of the election timer
     HEARTBEAT = enum.auto()
     WRITE = enum.auto()
+    APPEND = enum.auto()  # a client's new request
+    READ = enum.auto()
+    RETRY = enum.auto()  # a request that the client has sent before
+    COMPACT = enum.auto()
     DELIVER = enum.auto()
     DELIVER_COPY = enum.auto()  # the message also stays in flight
     CRASH = enum.auto()
     START = enum.auto()
+
+
+REQUEST_KINDS = (MoveKind.APPEND, MoveKind.READ, MoveKind.RETRY)
 
 
 class Packet(NamedTuple):
@@ -38,13 +45,18 @@ class Packet(NamedTuple):
 
 
 class Move(NamedTuple):
-    """What happens to one node. `tag` names the move within its run. A write without a `value` gets the next number."""
+    """What happens to one node. `tag` names the move within its run. A write without a `value` gets the next number.
+
+    A request has a `client`. A retry without a `serial` is of that client's last request.
+    """
 
     tag: int
     kind: MoveKind
     node: str
     packet: Packet | None = None
     value: str = ""
+    client: str = ""
+    serial: int = 0
 
 
 def similar_packet(wanted: Packet, in_flight: Iterable[Packet]) -> Packet | None:

@@ -8,7 +8,7 @@ import itertools
 import random
 from collections.abc import Callable
 
-from swarmtui.lab.kit import AppendEntries, AppendEntriesReply, RequestVoteReply, Role
+from swarmtui.lab.kit import AppendEntries, AppendEntriesReply, InstallSnapshot, RequestVoteReply, Role
 from swarmtui.lab.student.calm import Goal
 from swarmtui.lab.student.cluster import StudentCluster
 from swarmtui.lab.student.exchanges import Exchanges
@@ -46,6 +46,9 @@ class Player:
         for action in self._draw.choices(list(weights), list(weights.values()), k=self._draw.choice(ACTION_COUNTS)):
             action()
             self._follow_new_signs()
+        return self._ending()
+
+    def _ending(self) -> Goal | None:
         if self._draw.random() >= CALM_CHANCE:
             return None
         if self._stage.has_writes and self._draw.random() < 0.25:
@@ -124,6 +127,9 @@ class Player:
         for peer in peers:
             self._exchanges.catch_up(id, peer, index)
 
+    def _give_command(self, id: str) -> None:
+        self._cluster.try_move(MoveKind.WRITE, id)
+
     def _lead_briefly(self, id: str, voters: list[str]) -> bool:
         """Elect a node and give it commands that it does not replicate. Return whether it was elected."""
         if not self._exchanges.elect(id, voters):
@@ -131,7 +137,7 @@ class Player:
         if self._draw.random() < 0.2:  # some leaders take no command before they have heard from a majority
             self._catch_up_with_all(id, voters)
         for _ in range(self._draw.choice((1, 1, 2, 3))):
-            self._cluster.try_move(MoveKind.WRITE, id)
+            self._give_command(id)
         return True
 
     def _fork(self, first: str, second: str, others: list[str]) -> bool:
@@ -170,7 +176,7 @@ class Player:
             self._cluster.try_move(MoveKind.TIMEOUT, id)
         if self._stage.has_writes:
             for _ in range(self._draw.choice((0, 1, 1, 2, 3))):
-                self._cluster.try_move(MoveKind.WRITE, id)
+                self._give_command(id)
         if self._draw.random() < self._late_reply_chance:
             self._deliver_late_replies()
         self._replicate(id)
@@ -185,7 +191,7 @@ class Player:
         if not self._exchanges.elect(first, [*others, second]):
             return
         if self._draw.random() < 0.5:
-            self._cluster.try_move(MoveKind.WRITE, first)
+            self._give_command(first)
         if self._draw.random() < self._late_reply_chance:
             self._deliver_late_replies()
         bare_majority = others[: self._cluster.majority - 1]
@@ -207,7 +213,7 @@ class Player:
 
     def _write(self) -> None:
         id = self._any_leader() if self._draw.random() < 0.9 else self._any_node()
-        self._cluster.try_move(MoveKind.WRITE, id)
+        self._give_command(id)
 
     def _replicate_any(self) -> None:
         self._replicate(self._any_leader())
@@ -238,12 +244,12 @@ class Player:
             self._exchanges.deliver(packet)
 
     def _deliver_late_requests(self) -> None:
-        """Deliver some delayed or duplicated AppendEntries that are still of their follower's term."""
+        """Deliver some delayed or duplicated requests of a leader that are still of their follower's term."""
         nodes = self._cluster.nodes
         requests = [
             packet
             for packet in self._cluster.in_flight.values()
-            if isinstance(packet.message, AppendEntries)
+            if isinstance(packet.message, AppendEntries | InstallSnapshot)
             and packet.target in nodes
             and packet.message.term == nodes[packet.target].current_term
         ]

@@ -8,7 +8,7 @@ from importlib.util import module_from_spec
 from pathlib import Path
 from types import CodeType, ModuleType
 
-from swarmtui.lab.kit import Node
+from swarmtui.lab.kit import Node, ServiceNode, SnapshotNode
 from swarmtui.lab.student.failures import CodeLine, Failed, FailureKind
 from swarmtui.lab.student.supervision import HANDLER_TICKS_MAX, LOADING_TICKS_MAX, Supervisor
 from swarmtui.parsing.suggestions import did_you_mean
@@ -16,19 +16,25 @@ from swarmtui.parsing.user_files import read_user_file
 from swarmtui.util.screen_text import one_line
 
 MODULE_NAME = "student_raft"
-HANDLERS = ("on_start", "on_election_timeout", "on_heartbeat_timeout", "on_message", "on_client_command")
+HANDLERS = tuple(name for name in dir(SnapshotNode) if name.startswith("on_"))
+BASE_CLASSES = (SnapshotNode, ServiceNode, Node)  # each is a subclass of the next
 
 
 class Program:
-    """A student's file, loaded. `raft` is its class. Raises Failed if the file does not load."""
+    """A student's file, loaded. Raises Failed if it does not load.
+
+    `raft` is its class, and `base` the kit's class that it extends.
+    """
 
     def __init__(self, supervisor: Supervisor) -> None:
         self.supervisor = supervisor
         self._code = _compile(supervisor.path)
         self.module = self._execute()
         self.raft = _find_class(self.module)
+        self.base = next(base for base in BASE_CLASSES if issubclass(self.raft, base))
         for name in HANDLERS:
-            _check_handler(self.raft, name)
+            if hasattr(self.base, name):
+                _check_handler(self.raft, name)
         self._initial_variables = self._describe_shared_variables()
         self._changed_variables: list[str] = []
 
@@ -91,7 +97,7 @@ def _find_class(module: ModuleType) -> type[Node]:
 def _check_handler(raft: type[Node], name: str) -> None:
     """Refuse a handler that the lab could not call. One that is missing is reported when a stage needs it."""
     handler = getattr(raft, name)
-    parameters = list(inspect.signature(getattr(Node, name)).parameters)
+    parameters = list(inspect.signature(getattr(SnapshotNode, name)).parameters)
     definition = f"def {name}({', '.join(parameters)})"
     if inspect.iscoroutinefunction(handler) or inspect.isgeneratorfunction(handler):
         raise Failed(FailureKind.DOES_NOT_LOAD, f"{name} may not use async or yield. Write: {definition}")
@@ -105,7 +111,7 @@ def _check_handler(raft: type[Node], name: str) -> None:
 
 def missing_handler_advice(raft: type[Node], module: ModuleType, name: str) -> str:
     """Say why the class may lack the handler `name`, or return "" if it has it or there is no sign of a cause."""
-    if getattr(raft, name) is not getattr(Node, name):
+    if getattr(raft, name) is not getattr(SnapshotNode, name):
         return ""
     if name in vars(module):
         return f"{name} is outside the class Raft, so indent it."

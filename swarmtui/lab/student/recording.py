@@ -10,13 +10,14 @@ from contextlib import contextmanager, suppress
 from types import FrameType
 from typing import Any, override
 
-from swarmtui.lab.kit import AppendEntries, Disk, Entry, Message, Node, Role
+from swarmtui.lab.kit import AppendEntries, Disk, Entry, InstallSnapshot, Message, Node, Role, ServiceNode, Snapshot
 from swarmtui.lab.student.cluster import StudentCluster
 from swarmtui.lab.student.departures import departures
-from swarmtui.lab.student.failures import PROPERTIES, Failed, Failure, FailureKind, Interruption
+from swarmtui.lab.student.failures import FOUND_AFTER_HANDLER, Failed, Failure, FailureKind, Interruption
 from swarmtui.lab.student.moves import Move, MoveKind, Packet
 from swarmtui.lab.student.program import Program
-from swarmtui.lab.student.records import Concern, Evidence, NodeState, Remark, Sent, StudentStep
+from swarmtui.lab.student.properties import snapshot_index
+from swarmtui.lab.student.records import Answer, Concern, Evidence, NodeState, Remark, Sent, StudentStep
 from swarmtui.lab.student.signs import DISK_SIGNS
 from swarmtui.lab.student.validation import check_entries, check_state, kit_class
 from swarmtui.lab.student.value_text import value_text
@@ -25,7 +26,6 @@ from swarmtui.util.screen_text import one_line
 STEPS_KEPT_MAX = 300  # of one move
 ENTRIES_READ_MAX = 10_000
 SENT_KEPT_MAX = 50  # of one step
-KIT_VARIABLES = frozenset(vars(Node("", (), Disk())))
 
 
 class RecordingCluster(StudentCluster):
@@ -36,6 +36,7 @@ class RecordingCluster(StudentCluster):
         self.separated: frozenset[str] = frozenset()  # one side of the partition
         self.steps: list[StudentStep] = []
         self.omitted_steps = 0
+        self._kit_variables = frozenset(vars(program.base("", (), Disk())))
         self._broken: dict[str, NodeState] = {}  # the last valid state of a node whose handler has failed
 
     def begin_move(self, number: int) -> None:
@@ -71,7 +72,7 @@ class RecordingCluster(StudentCluster):
             with _tracing(self.program.supervisor.path, lines):
                 return super().play(move)
         except Failed as error:
-            is_complete = error.failure.kind in PROPERTIES
+            is_complete = error.failure.kind in FOUND_AFTER_HANDLER
             if not is_complete and not self._is_readable(move.node, error.failure):
                 self._broken[move.node] = before
             raise
@@ -98,8 +99,8 @@ class RecordingCluster(StudentCluster):
         try:
             return super().play(move)
         except Failed as error:
-            if error.failure.kind not in PROPERTIES:
-                self._broken[move.node] = _state_on_disk(self.disks[move.node])
+            if error.failure.kind not in FOUND_AFTER_HANDLER:
+                self._broken[move.node] = self._state_on_disk(move.node)
             raise
 
     def state(self, id: str) -> NodeState:
@@ -107,24 +108,35 @@ class RecordingCluster(StudentCluster):
             return self._broken[id]
         node = self.nodes.get(id)
         if node is None:
-            return _state_on_disk(self.disks[id])
+            return self._state_on_disk(id)
         applied_indexes = range(1, self.history.applied_up_to[id] + 1)
         applied = [self.history.applied[index].command for index in applied_indexes]
         for index, command in node.lab_applied:  # left there by a failed check
-            applied[index - 1 : index] = [command]
+            if not isinstance(command, Snapshot):
+                applied[index - 1 : index] = [command]
         return NodeState(
             role=Role(node.role),
             current_term=node.current_term,
             voted_for=node.voted_for,
-            log=_plain_entries(node.log),
-            disk=_plain_disk(self.disks[id]),
+            log=_plain_entries(self.history.whole_log(node)),
+            disk=self._plain_disk(id),
             commit_index=node.commit_index,
             applied=tuple(applied),
             next_index=self._indexes(getattr(node, "next_index", None)),
             match_index=self._indexes(getattr(node, "match_index", None)),
             has_timer=id in self.timers,
             variables=self._own_variables(node),
+            snapshot_index=snapshot_index(node),
         )
+
+    def _state_on_disk(self, id: str) -> NodeState:
+        disk = self._plain_disk(id)
+        index = self.disks[id].snapshot.index
+        return NodeState(None, disk.current_term, disk.voted_for, disk.log, disk, snapshot_index=index)
+
+    def _plain_disk(self, id: str) -> Disk:
+        disk = self.disks[id]
+        return Disk(disk.current_term, disk.voted_for, _plain_entries(self.history.whole_log(disk)))
 
     def _indexes(self, indexes: object) -> dict[str, int]:
         if not isinstance(indexes, dict):
@@ -132,7 +144,7 @@ class RecordingCluster(StudentCluster):
         return {id: indexes[id] for id in self.ids if type(indexes.get(id)) is int}
 
     def _own_variables(self, node: Node) -> dict[str, str]:
-        variables = {name: "?" for name in vars(node) if name not in KIT_VARIABLES}
+        variables = {name: "?" for name in vars(node) if name not in self._kit_variables}
         for name in variables:
             with suppress(Failed):  # a faulty __repr__ is no mistake in Raft
                 variables[name] = one_line(self.program.supervisor.call(name, value_text, vars(node)[name]))
@@ -148,6 +160,7 @@ class RecordingCluster(StudentCluster):
             Sent(target, plain_message(message), numbers.get(place, 0), self.why_undeliverable(move.node, target))
             for place, (target, message) in enumerate(node.lab_sent[:SENT_KEPT_MAX] if node else ())
         ]
+        answers = node.lab_answers[:SENT_KEPT_MAX] if isinstance(node, ServiceNode) else []
         return StudentStep(
             node=move.node,
             kind=MoveKind.DELIVER if move.packet else move.kind,
@@ -159,6 +172,9 @@ class RecordingCluster(StudentCluster):
             has_reset_timer=node is not None and node.lab_timer_was_reset,
             printed=printed,
             lines={function: tuple(sorted(numbers)) for function, numbers in lines.items()},
+            request=self.last_request if move.client else None,
+            answers=tuple(Answer(move.node, request, text) for request, text in answers),
+            clients=self.clients.states(),
         )
 
     def _remarks(self, step: StudentStep, known_signs: int) -> tuple[Remark, ...]:
@@ -195,15 +211,6 @@ def _tracing(path: str, lines: dict[str, set[int]]) -> Iterator[None]:
         sys.settrace(previous)
 
 
-def _state_on_disk(disk: Disk) -> NodeState:
-    disk = _plain_disk(disk)
-    return NodeState(None, disk.current_term, disk.voted_for, disk.log, disk)
-
-
-def _plain_disk(disk: Disk) -> Disk:
-    return Disk(disk.current_term, disk.voted_for, _plain_entries(disk.log))
-
-
 def _plain_entries(entries: tuple[Entry, ...] | list[Entry]) -> tuple[Entry, ...]:
     return tuple(entry if type(entry) is Entry else Entry(entry.term, entry.command) for entry in entries)
 
@@ -214,6 +221,8 @@ def plain_message(message: Message) -> Message:
     values = {field.name: getattr(message, field.name) for field in dataclasses.fields(base)}
     if isinstance(message, AppendEntries):
         values["entries"] = _plain_entries(message.entries)
+    if isinstance(message, InstallSnapshot):
+        values["snapshot"] = Snapshot(message.snapshot.index, message.snapshot.term)
     plain: Message = base(**values)
     return plain
 

@@ -7,9 +7,9 @@ from typing import Any
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.lab.script import Script, ScriptStep
 from swarmtui.lab.student.calm import Goal
-from swarmtui.lab.student.failures import PROPERTIES, Failure, FailureKind
+from swarmtui.lab.student.failures import CLIENT_PROPERTIES, PROPERTIES, Failure, FailureKind
 from swarmtui.lab.student.records import NodeState, PlayedMove, StageResult, StageStatus, StudentStep, Verdict
-from swarmtui.lab.student.sentences import cause_text, changes_text, lines_text, sent_texts, state_fields
+from swarmtui.lab.student.sentences import answer_text, cause_text, changes_text, lines_text, sent_texts, state_fields
 from swarmtui.lab.student.suspects import Suspect, find_suspects
 
 FIRST_CALM_STEPS = 12
@@ -114,6 +114,9 @@ def failure_lines(name: str, failure: Failure) -> Iterator[str]:
     if failure.kind in PROPERTIES:
         yield f"VIOLATION of {failure.kind}: {failure.detail}"
         yield f"Figure 3 requires: {PROPERTIES[failure.kind]}"
+    elif failure.kind in CLIENT_PROPERTIES:
+        yield f"VIOLATION of {failure.kind}: {failure.detail}"
+        yield f"Section 8 requires: {CLIENT_PROPERTIES[failure.kind]}"
     else:
         yield f"{failure.kind.upper()}: {failure.detail}"
     yield from _traceback_lines(name, failure)
@@ -157,12 +160,14 @@ def _step_lines(step: StudentStep, suspects: Sequence[Suspect], *, is_last: bool
         yield f"Now {changes}."
     if remarks or is_last:
         yield from (f"It sends {text}." for text in list(sent_texts(step))[:SENT_SHOWN_MAX])
+    yield from (f"{answer_text(answer)}." for answer in step.answers)
     yield from (f"It prints: {line}" for line in step.printed)
     yield from (f"LOOK HERE: {text}" for text in remarks)
 
 
 def _calm_lines(number: int, move: PlayedMove, suspects: Sequence[Suspect]) -> Iterator[str]:
     kept = ", except requests that must be refused" if move.move == Goal.LEADER_DESPITE_REPEATS.value else ""
+    kept += ", and so are the clients' last answers" if move.move == Goal.ANSWERS.value else ""
     yield f"{number:3}. The messages in flight are lost{kept}. From now on the network is good, and time passes."
     shown = set(range(min(FIRST_CALM_STEPS, len(move.steps))))
     for position, step in enumerate(move.steps):

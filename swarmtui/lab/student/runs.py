@@ -53,7 +53,7 @@ def finish(cluster: StudentCluster, goal: Goal | None, patience: float = 1) -> O
 
 
 def _play_if_possible(cluster: StudentCluster, move: Move) -> None:
-    if not cluster.is_possible(move.kind, move.node):
+    if not cluster.is_possible(move):
         return
     if move.packet is None:
         cluster.play(move)

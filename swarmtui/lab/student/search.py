@@ -8,11 +8,13 @@ import random
 from collections import deque
 from collections.abc import Sequence
 
+from swarmtui.lab.kit import Node
 from swarmtui.lab.student.failures import Failed
 from swarmtui.lab.student.moves import MoveKind
 from swarmtui.lab.student.player import Player
 from swarmtui.lab.student.program import Program
 from swarmtui.lab.student.runs import Outcome, Run, finish, replay
+from swarmtui.lab.student.service_player import ServicePlayer
 from swarmtui.lab.student.signs import DISK_SIGNS, SignKind
 from swarmtui.lab.student.stages import Stage
 
@@ -27,6 +29,7 @@ class Search:
         self._stage = stage
         self._draw = random.Random(seed)
         self._sizes = sizes
+        self._player = Player if stage.base is Node else ServicePlayer
         self._leads: dict[frozenset[SignKind], deque[Run]] = {}
 
     @property
@@ -39,7 +42,7 @@ class Search:
             return start
         cluster = start.cluster
         try:
-            goal = Player(cluster, self._stage, self._draw).play()
+            goal = self._player(cluster, self._stage, self._draw).play()
         except Failed as error:
             return Outcome(Run(start.run.size, cluster.moves), cluster, error.failure)
         outcome = finish(cluster, goal)
@@ -55,7 +58,7 @@ class Search:
 
     def _with_other_writes(self, run: Run) -> Run:
         """Repeat a run with logs of other lengths. Whether a sign leads to a failure often depends on those alone."""
-        tags = itertools.count(max(move.tag for move in run.moves) + 1)
+        tags = itertools.count(max((move.tag for move in run.moves), default=0) + 1)
         moves = []
         for move in run.moves:
             if move.kind is MoveKind.WRITE:

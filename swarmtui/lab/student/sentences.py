@@ -3,9 +3,9 @@
 import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 
-from swarmtui.lab.kit import AppendEntries, Entry, Message
+from swarmtui.lab.kit import AppendEntries, Entry, InstallSnapshot, Message, Request
 from swarmtui.lab.student.moves import MoveKind
-from swarmtui.lab.student.records import NodeState, StudentStep
+from swarmtui.lab.student.records import Answer, Command, NodeState, StudentStep
 from swarmtui.util.prose import join_names
 from swarmtui.util.screen_text import one_line
 
@@ -13,8 +13,23 @@ ENTRIES_SHOWN_MAX = 8
 COMMAND_LETTERS_MAX = 20
 
 
-def command_text(command: str | None) -> str:
+def command_text(command: Command) -> str:
+    if isinstance(command, Request):
+        return one_line(("read" if command.word is None else f"+{command.word}")[:COMMAND_LETTERS_MAX])
     return "no-op" if command is None else one_line(command[:COMMAND_LETTERS_MAX])
+
+
+def request_text(request: Request) -> str:
+    action = "read" if request.word is None else f"append {request.word}"
+    return one_line(f"{request.client}'s request {request.serial} ({action})")
+
+
+def words_text(text: Sequence[str]) -> str:
+    return one_line(f'"{" ".join(text)}"')
+
+
+def answer_text(answer: Answer) -> str:
+    return f"{answer.node} answers {request_text(answer.request)} with {words_text(answer.text)}"
 
 
 def entry_text(index: int, entry: Entry) -> str:
@@ -26,8 +41,11 @@ def _list_text(items: Sequence[str]) -> str:
     return f"[{', '.join(shown)}]"
 
 
-def log_text(log: Sequence[Entry]) -> str:
-    return _list_text([entry_text(index, entry) for index, entry in enumerate(log) if index])
+def log_text(log: Sequence[Entry], snapshot_index: int = 0) -> str:
+    snapshot = [f"snapshot up to {snapshot_index}"] if snapshot_index else []
+    return _list_text(
+        snapshot + [entry_text(index, entry) for index, entry in enumerate(log) if index > snapshot_index]
+    )
 
 
 def message_fields(message: Message, sender: str) -> list[str]:
@@ -36,6 +54,8 @@ def message_fields(message: Message, sender: str) -> list[str]:
     if isinstance(message, AppendEntries):
         entries = enumerate(message.entries, message.prev_log_index + 1)
         values["entries"] = _list_text([f"{index}/t{entry.term}" for index, entry in entries])
+    if isinstance(message, InstallSnapshot):
+        values["snapshot"] = f"{message.snapshot.index}/t{message.snapshot.term}"
     usual_values = {"candidate_id": sender, "leader_id": sender, "conflict_index": 0}
     return [one_line(f"{name}={value}") for name, value in values.items() if usual_values.get(name) != value]
 
@@ -49,7 +69,11 @@ def cause_text(step: StudentStep) -> str:
     if step.received:
         sender = step.received.sender
         return f"{step.node} receives {sender}'s {message_text(step.received.message, sender)}"
+    if step.request:
+        again = " again" if step.kind is MoveKind.RETRY else ""
+        return f"{step.node} receives {request_text(step.request)}{again}"
     return {
+        MoveKind.COMPACT: f"{step.node} is asked to compact its log",
         MoveKind.TIMEOUT: f"{step.node}'s election timer expires",
         MoveKind.HEARTBEAT: f"{step.node}'s heartbeat timer expires",
         MoveKind.WRITE: f"A client asks {step.node} for {step.command}",
@@ -64,7 +88,7 @@ def state_fields(state: NodeState) -> dict[str, str]:
         "role": str(state.role),
         "current_term": str(state.current_term),
         "voted_for": one_line(str(state.voted_for)),
-        "log": log_text(state.log),
+        "log": log_text(state.log, state.snapshot_index),
         "commit_index": str(state.commit_index),
         "applied": _list_text([command_text(command) for command in state.applied]),
         "next_index": _indexes_text(state.next_index),
@@ -99,7 +123,8 @@ def sent_texts(step: StudentStep) -> Iterator[str]:
 
 def step_sentence(step: StudentStep) -> str:
     changes = changes_text(step)
-    return f"{cause_text(step)}. Now {changes}." if changes else f"{cause_text(step)}."
+    sentences = [cause_text(step), changes and f"Now {changes}", *map(answer_text, step.answers)]
+    return " ".join(f"{sentence}." for sentence in sentences if sentence)
 
 
 def lines_text(lines: Mapping[str, Sequence[int]]) -> str:

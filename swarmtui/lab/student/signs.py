@@ -57,7 +57,7 @@ class Signs:
                 self._look_at_vote(id, target)
         elif isinstance(message, AppendEntriesReply) and message.success:
             end = message.match_index + 1
-            if list(self._disks[id].log[:end]) != self._nodes[id].log[:end]:
+            if self._history.whole_log(self._disks[id])[:end] != self._history.whole_log(self._nodes[id])[:end]:
                 sentence = f"{id} confirms entries that it has not persisted."
                 self._add(SignKind.ENTRIES_NOT_ON_DISK, id, sentence, is_cause=True)
 
@@ -88,7 +88,8 @@ class Signs:
             # Only a newer leader may make a follower give up what it has confirmed.
             if (self._nodes.get(peer) or self._disks[peer]).current_term > leader.current_term:
                 continue
-            if index >= len(leader.log) or not has_entry(self._history.logs[peer], index, leader.log[index]):
+            log = self._history.logs[id]
+            if index >= len(log) or not has_entry(self._history.logs[peer], index, log[index]):
                 sentence = f"{id}'s match_index for {peer} is {index}, but their logs do not match that far."
                 self.overrated_index = index
                 self._add(SignKind.MATCH_INDEX_TOO_HIGH, id, sentence, other=peer)
@@ -101,7 +102,7 @@ class Signs:
         if rival := self._electable_without(index, entry, self._history.logs):
             sentence = f"{entry_text(index, entry)} is committed, but {rival} could be elected without it."
             self._add(SignKind.COMMIT_CAN_BE_UNDONE, id, sentence)
-        elif rival := self._electable_without(index, entry, {id: disk.log for id, disk in self._disks.items()}):
+        elif rival := self._electable_without(index, entry, self._logs_on_disk()):
             danger = f"too few have persisted it: after a crash, {rival} could be elected without it"
             self._add(SignKind.COMMIT_NOT_ON_DISKS, id, f"{entry_text(index, entry)} is committed, but {danger}.")
 
@@ -109,6 +110,9 @@ class Signs:
         """Return a node that could be elected although it lacks the last committed entry, or ""."""
         index = len(self._history.committed) - 1
         return self._electable_without(index, self._history.committed[index].entry, self._history.logs)
+
+    def _logs_on_disk(self) -> dict[str, list[Entry]]:
+        return {id: self._history.whole_log(disk) for id, disk in self._disks.items()}
 
     def _electable_without(self, index: int, entry: Entry, logs: Mapping[str, Sequence[Entry]]) -> str:
         """Return a node without the entry whose log is as up-to-date as those of a majority, or ""."""

@@ -6,17 +6,22 @@ A message is checked when it is sent, so that the traceback ends at the line tha
 import dataclasses
 import reprlib
 from collections.abc import Iterable, Mapping
+from types import NoneType
 from typing import NoReturn
 
 from swarmtui.lab.kit import (
     AppendEntries,
     AppendEntriesReply,
     Entry,
+    InstallSnapshot,
     Message,
     Node,
+    Request,
     RequestVote,
     RequestVoteReply,
     Role,
+    Snapshot,
+    SnapshotNode,
 )
 from swarmtui.lab.student.failures import FailureKind, Interruption
 
@@ -33,8 +38,9 @@ _FIELD_TYPES: Mapping[type, tuple[tuple[str, type], ...]] = {
         ("leader_commit", int),
     ),
     AppendEntriesReply: (("term", int), ("success", bool), ("match_index", int), ("conflict_index", int)),
+    InstallSnapshot: (("term", int), ("leader_id", str), ("snapshot", Snapshot)),
 }
-_TYPE_NAMES = {int: "an int", str: "a str", bool: "True or False"}
+_TYPE_NAMES = {int: "an int", str: "a str", bool: "True or False", Snapshot: "a Snapshot"}
 _ROLES = tuple(Role)
 
 
@@ -49,20 +55,56 @@ class Outbox(list[tuple[str, Message]]):
         list.append(self, (peer, _checked_message(message)))
 
 
-class AppliedCommands(list[tuple[int, str | None]]):
+class AppliedCommands(list[tuple[int, str | Request | Snapshot | None]]):
     """A node's `lab_applied`, which checks the arguments of `apply`."""
 
-    def append(self, item: tuple[int, str | None]) -> None:
+    def append(self, item: tuple[int, str | Request | Snapshot | None]) -> None:
         index, command = item
+        is_restore = type(command) is Snapshot
         if type(index) is not int:
-            _refuse("calls apply with an index that is", index, "an int")
-        if command is not None and type(command) is not str:
+            _refuse(f"calls {'restore' if is_restore else 'apply'} with an index that is", index, "an int")
+        if not is_restore and not _is_command(command):
             _refuse("calls apply with a command that is", command, "an entry's command, which is a str or None")
         list.append(self, item)
 
 
+class Answers(list[tuple[Request, tuple[str, ...]]]):
+    """A node's `lab_answers`, which checks the arguments of `answer`."""
+
+    def append(self, item: tuple[Request, tuple[str, ...]]) -> None:
+        request, text = item
+        if len(self) >= SENT_MESSAGES_MAX:
+            predicate = f"gives more than {SENT_MESSAGES_MAX} answers in one step. Check the loop around this line."
+            raise Interruption(FailureKind.FLOOD, predicate)
+        if not _is_request(request):
+            _refuse("calls answer with a request that is", request, "the client's Request")
+        if not isinstance(text, tuple | list) or any(type(word) is not str for word in text):
+            _refuse("calls answer with a text that is", text, "a tuple of words")
+        list.append(self, (request, tuple(text)))
+
+
+def _is_command(command: object) -> bool:
+    return command is None or type(command) is str or _is_request(command)
+
+
+def _is_request(request: object) -> bool:
+    if type(request) is not Request:
+        return False
+    return type(request.client) is str and type(request.serial) is int and type(request.word) in (str, NoneType)
+
+
+def _check_snapshot(snapshot: object, verb: str) -> None:
+    if type(snapshot) is not Snapshot or type(snapshot.index) is not int or type(snapshot.term) is not int:
+        _refuse(f"{verb} a snapshot that is", snapshot, "a Snapshot(index, term, data)")
+    try:
+        hash(snapshot.data)
+    except TypeError:
+        wanted = "a value that cannot change, such as a tuple; for a dict, use tuple(sessions.items())"
+        _refuse(f"{verb} a snapshot with data =", snapshot.data, wanted)
+
+
 def kit_class(message: object) -> type:
-    """Return which of the four messages this is. A student may subclass one, to add a field."""
+    """Return which of the kit's messages this is. A student may subclass one, to add a field."""
     base = next((base for base in type(message).__mro__ if base in _FIELD_TYPES), None)
     if base is None:
         _refuse("sends", message, "a RequestVote, a RequestVoteReply, an AppendEntries or an AppendEntriesReply")
@@ -74,6 +116,8 @@ def _checked_message(message: Message) -> Message:
         if type(getattr(message, name)) is not wanted:
             _refuse(f"sends {type(message).__name__} with {name} =", getattr(message, name), _TYPE_NAMES[wanted])
     if not isinstance(message, AppendEntries):
+        if isinstance(message, InstallSnapshot):
+            _check_snapshot(message.snapshot, "sends")
         return message
     entries: object = message.entries
     if not isinstance(entries, tuple | list):
@@ -90,7 +134,7 @@ def check_entries(entries: Iterable[object], verb: str) -> None:
             _refuse(f"{verb} an entry that is", entry, "an Entry(term, command)")
         if type(entry.term) is not int:
             _refuse(f"{verb} an Entry with term =", entry.term, "an int")
-        if entry.command is not None and type(entry.command) is not str:
+        if type(entry.command) is not str and not _is_command(entry.command):
             _refuse(f"{verb} an Entry with command =", entry.command, "a str or None")
 
 
@@ -106,6 +150,8 @@ def check_state(node: Node) -> None:
         _refuse("sets self.commit_index to", node.commit_index, "an int")
     if type(node.log) is not list:
         _refuse("sets self.log to", node.log, "a list of Entry")
+    if isinstance(node, SnapshotNode):
+        _check_snapshot(node.snapshot, "has")
 
 
 def check_disk(node: Node) -> None:
@@ -115,6 +161,8 @@ def check_disk(node: Node) -> None:
         _refuse("persists a current_term that is", disk.current_term, "an int")
     if disk.voted_for is not None and type(disk.voted_for) is not str:
         _refuse("persists a voted_for that is", disk.voted_for, "a node's ID or None")
+    if isinstance(node, SnapshotNode):
+        _check_snapshot(disk.snapshot, "persists")
     if list(disk.log) != node.log:
         check_entries(disk.log, "persists")
         if not disk.log:

@@ -24,10 +24,10 @@ def loaded(source: str) -> Iterator[Program]:
             yield Program(supervisor)
 
 
-def examine(source: str, stages: Sequence[Stage] = STAGES, *, seed: int = 1) -> Verdict:
+def examine(source: str, stages: Sequence[Stage] = STAGES, *, seed: int = 1, seconds: float | None = None) -> Verdict:
     """Test the code as `lab test` does, in these stages."""
     with loaded(source) as program:
-        return Examination(program, Examine(seed, None), lambda progress: None, stages).verdict()
+        return Examination(program, Examine(seed, seconds), lambda progress: None, stages).verdict()
 
 
 def search(source: str, stage: Stage, *, seed: int = 1) -> Outcome | Failure | StageStatus:

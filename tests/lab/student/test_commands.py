@@ -52,6 +52,43 @@ def test_new_overwrites_nothing(lab, name, code, error):
     assert not Path("elsewhere.py").exists()
 
 
+@pytest.mark.parametrize(("stage", "stage_count"), [("crashes", 3), ("clients", 4), ("snapshots", 5)])
+def test_each_skeleton_loads_and_has_its_stages(lab, stage, stage_count):
+    assert lab("new", "--stage", stage, "my_raft.py")[0] == 0
+    result = json.loads(lab("test", "my_raft.py", "--format", "json")[1])
+    assert result["failure"]["name"] == "Not written yet"
+    assert [found["name"] for found in result["stages"]][stage_count - 1 :] == [stage]
+
+
+@pytest.mark.parametrize("command", ["new", "test"])
+def test_an_unknown_stage_is_refused(lab, command):
+    code, _, error = lab(command, "--stage", "votes", "my_raft.py")
+    assert code == 2
+    assert "use one of elections, replication, crashes, clients, snapshots" in error
+    assert not Path("my_raft.py").exists()
+
+
+def test_a_milestone_passes_although_a_later_stage_would_fail(lab):
+    Path("my_raft.py").write_text(edited_solution([("def on_client_command", "def unused")]))
+    code, output, _ = lab("test", "my_raft.py", "--stage", "elections", "--format", "json")
+    assert code == 0
+    assert [stage["status"] for stage in json.loads(output)["stages"]] == ["passed", "not run", "not run"]
+
+
+def test_a_file_without_the_milestones_stage_fails_it(lab):
+    Path("my_raft.py").write_text(edited_solution([]))
+    code, report, _ = lab("test", "my_raft.py", "--stage", "snapshots", "--seconds", "0.1")
+    assert code == 1
+    assert "clients      FAILED" in report
+    assert "class Raft(ServiceNode)" in report
+
+
+def test_a_file_may_set_the_encoding_of_its_output(lab):
+    source = edited_solution(MISTAKES["votes-twice"])
+    Path("my_raft.py").write_text(f"import sys\nsys.stdout.reconfigure(encoding='utf-8')\n{source}")
+    assert "VIOLATION" in lab("test", "my_raft.py")[1]
+
+
 def test_the_guide_shows_a_real_report(lab):
     Path("my_raft.py").write_text(edited_solution(MISTAKES["votes-twice"]))
     code, report, progress = lab("test", "my_raft.py")

@@ -32,14 +32,14 @@ def edit(source: str) -> None:
     FILE.write_text(source)
 
 
-def drive(edits: Edits, moves: str, user, size=(80, 24)) -> None:
+def drive(edits: Edits, moves: str, user, size=(80, 24), solution="solution.py") -> None:
     async def main(run):
         app = LabApp(run)
         async with app.run_test(size=size) as pilot:
             await pilot.pause()
             await user(app, pilot)
 
-    FILE.write_text(edited_solution(edits))
+    FILE.write_text(edited_solution(edits, solution))
     with StudentRun(FILE, FILE.name, parse_script("run", moves.replace(";", "\n"))) as run:
         run.go_to_first_wrong_step()
         asyncio.run(main(run))
@@ -48,6 +48,16 @@ def drive(edits: Edits, moves: str, user, size=(80, 24)) -> None:
 def words(app: LabApp) -> str:
     """Return the screen's text with the lines of a paragraph joined."""
     return " ".join(screen_text(app).replace("│", " ").split())
+
+
+def test_the_screen_shows_the_clients_and_a_snapshot():
+    async def user(app, pilot):
+        assert 'clients c1 append a: "a" c2 read: waits' in words(app)
+        assert "n1 LEADER 1 n1 ▤ (1)" in words(app)
+        assert "InstallSnapshot" in words(app)
+
+    moves = "timeout n1; settle; partition n3; append n1; timeout n1; settle; compact n1; read n1 c2; heal; timeout n1"
+    drive([], moves, user, solution="whole_solution.py")
 
 
 def test_a_run_opens_where_it_goes_wrong_and_is_replayed_after_an_edit():

@@ -15,7 +15,7 @@ from swarmtui.lab.student.suspects import find_suspects
 from tests.lab.student.mistakes import HARMLESS, MISTAKES, VARIANTS, edited_solution, fitting_pairs, planted, stage_of
 from tests.lab.student.programs import examine, loaded, search, short_stages
 
-ELECTIONS, REPLICATION, CRASHES = STAGES
+ELECTIONS, REPLICATION, CRASHES = STAGES[:3]
 HARMFUL_PAIRS = [pair for pair in fitting_pairs() if pair not in HARMLESS]
 
 
