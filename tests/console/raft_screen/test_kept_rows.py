@@ -13,7 +13,7 @@ from swarmtui.console.raft_screen.picture_rows import past_rows
 from swarmtui.console.raft_screen.summary import summarize
 from swarmtui.steps.history import StepHistory
 from swarmtui.steps.step import Cause
-from tests.console.raft_screen.test_layout import drawn
+from tests.console.raft_screen.drawing import drawn
 from tests.console.support.lab_steps import ELECTION, lab_history
 
 CUT_OFF = f"{ELECTION}; partition n1; write n1 lost; timeout n2; settle; write n2 kept; settle"

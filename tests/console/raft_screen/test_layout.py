@@ -6,12 +6,12 @@ import attrs
 import pytest
 from msgspec.structs import replace
 
-from swarmtui.console.drawing.ink import line_width, to_ascii
-from swarmtui.console.raft_screen.layout import draw_raft_screen
+from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.raft_screen.picture import Flight, RaftPicture
 from swarmtui.console.raft_screen.picture_rows import past_rows
 from swarmtui.steps.narration import narrate
 from swarmtui.steps.step import Message, MessageKind
+from tests.console.raft_screen.drawing import drawn
 from tests.console.support.lab_steps import ELECTION, OVERWRITE, lab_history
 
 
@@ -19,13 +19,6 @@ def picture_after(moves: str, nodes: int = 5, **fields) -> RaftPicture:
     history = lab_history(moves, nodes)
     last = history.last_position
     return RaftPicture(history, last, last, **{"folds": True, **fields})
-
-
-def drawn(picture: RaftPicture, width: int = 80, height: int = 22) -> list[str]:
-    lines = draw_raft_screen(picture, width, height).lines
-    assert len(lines) == height
-    assert max(map(line_width, lines)) <= width
-    return ["".join(text for text, _ in line) for line in lines]
 
 
 def rows_of(picture: RaftPicture) -> list[str]:
