@@ -12,7 +12,7 @@ from swarmtui.console.model.value_colours import UNSET, Value, assign_colours
 from swarmtui.console.raft_screen.logs import CHIP_WIDTH
 from swarmtui.console.raft_screen.picture import Flight, RaftPicture
 from swarmtui.console.raft_screen.picture_rows import past_rows
-from swarmtui.console.raft_screen.summary import summarize
+from swarmtui.console.raft_screen.summary import catch_up_sentence, summarize
 from swarmtui.console.view import View
 from swarmtui.objects.states import Availability
 from swarmtui.steps.history import WRITES_KEPT, StepHistory
@@ -78,7 +78,8 @@ def _with_sentence(picture: RaftPicture, now: float) -> RaftPicture:
     history = picture.history
     step = history.steps[picture.position if picture.current is None else picture.current]
     if picture.is_live and picture.rows_from <= picture.position:
-        summary = summarize(past_rows(picture))
+        rows = past_rows(picture)
+        summary = summarize(rows) + catch_up_sentence(rows, history, picture.position)
         kept = (
             kept.step for kept in reversed(picture.kept_rows.steps_until(picture.position)) if not kept.is_repetition
         )

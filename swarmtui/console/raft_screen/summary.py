@@ -3,6 +3,8 @@
 from collections.abc import Sequence
 
 from swarmtui.console.step_rows.row import Repeats, Row, RowKind
+from swarmtui.steps.history import StepHistory
+from swarmtui.util.prose import join_names
 
 OUTCOMES_MAX = 3
 
@@ -34,3 +36,18 @@ def _clause(row: Row) -> str:
         writes = ", ".join(f"{entry.key} = {entry.brief}" for entry in row.entries if entry.key)
         return f"a client asks {nodes} to write {writes}"
     return f"{nodes} {row.text}".lstrip()
+
+
+def catch_up_sentence(rows: Sequence[Row], history: StepHistory, position: int) -> str:
+    """If the last action ended a fault, name the nodes that it had left behind and that have their entries now."""
+    start = last_action(rows)
+    if start is None or rows[start].kind is not RowKind.HEAL or rows[start].positions[0] < 1:
+        return ""
+    before = rows[start].positions[0] - 1
+    earlier = history.states_at(before)
+    goal = max((state.commit for state in earlier.values()), default=0)
+    smaller_sides = sorted(history.sides_at(before), key=lambda side: len(earlier.keys() & side))[:-1]
+    absent = history.halted_at(before).union(*smaller_sides)
+    states = history.states_at(position)
+    names = sorted(name for name in absent & earlier.keys() if earlier[name].commit < goal <= states[name].commit)
+    return f" {join_names(names)} {'has' if len(names) == 1 else 'have'} caught up." if names else ""

@@ -10,7 +10,7 @@ from swarmtui.console.raft_screen.block import StepTarget
 from swarmtui.console.raft_screen.layout import draw_raft_screen
 from swarmtui.console.raft_screen.picture import RaftPicture
 from swarmtui.console.raft_screen.picture_rows import past_rows
-from swarmtui.console.raft_screen.summary import summarize
+from swarmtui.console.raft_screen.summary import catch_up_sentence, summarize
 from swarmtui.steps.history import StepHistory
 from swarmtui.steps.step import Cause
 from tests.console.raft_screen.drawing import drawn
@@ -57,6 +57,15 @@ def test_the_last_write_and_the_place_where_the_logs_differ_stay(busy, size):
 def test_the_caption_names_the_last_action_and_what_came_of_it(busy):
     summary = "A client asks n2 to write x = kept. Then n2 commits entry 5, with 3 of 5 copies."
     assert summarize(past_rows(live(busy))) == summary
+
+
+@pytest.mark.parametrize(
+    ("moves", "sentence"),
+    [("", ""), ("; heal", ""), ("; heal; timeout n2; settle; timeout n2; settle", " n1 has caught up.")],
+)
+def test_the_caption_of_a_heal_says_who_has_caught_up(moves, sentence):
+    history = as_of_managers(CUT_OFF + moves)
+    assert catch_up_sentence(past_rows(live(history)), history, history.last_position) == sentence
 
 
 def test_rows_outlast_their_steps(busy):
