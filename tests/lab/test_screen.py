@@ -13,6 +13,7 @@ from swarmtui.lab.screen.app import LabApp, LabScreen
 from swarmtui.lab.screen.keys import KEYS
 from swarmtui.lab.script import Script, find_script
 from tests.console.support.driver import resize
+from tests.console.support.saved_pages import unpacked
 
 pytestmark = pytest.mark.slow
 
@@ -81,6 +82,21 @@ def test_a_challenge_is_solved_and_saved():
     assert run.moves_to_solve == 3
 
 
+def test_the_keys_work_while_a_page_is_saved_and_do_not_change_it():
+    async def user(app, pilot):
+        app.action_save_page()
+        app.action_apply_to_node("crash")
+        app.action_leave()
+        assert "not saved yet" in app.lab.notice
+        await app.workers.wait_for_complete()
+        assert "Open it in a browser" in screen_text(app)
+        assert [step.move for step in app.lab.run.steps] == ["crash n1"]
+
+    drive(find_script("double-vote", Path()), user)
+    [page] = Path().glob("*.html")
+    assert "two leaders" in unpacked(page)["off"][-1].frame
+
+
 def test_running_elects_a_leader_and_stepping_back_pauses():
     async def user(app, pilot):
         await pilot.press("space")
@@ -95,7 +111,11 @@ def test_running_elects_a_leader_and_stepping_back_pauses():
 
 def test_random_keys_violate_nothing():
     async def user(app, pilot):
-        actions = [key.action for key in KEYS if key.action not in ("leave", "menu", "help", "toggle_rule", "theme")]
+        actions = [
+            key.action
+            for key in KEYS
+            if key.action not in ("leave", "menu", "help", "toggle_rule", "theme", "save_page")
+        ]
         for action in random.Random(1).choices(actions, k=1000):
             assert await app.run_action(action)
             assert not app.lab.run.violations

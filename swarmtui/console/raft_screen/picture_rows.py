@@ -10,6 +10,7 @@ from swarmtui.console.step_rows.of_step import Past, rows_of_step
 from swarmtui.console.step_rows.row import Row
 
 STEPS_READ_MAX = 600  # where nothing is folded, the rows of so many steps fill any screen
+ROWS_CUT_MAX = 6  # the oldest rows of some steps may lack the arrows of earlier ones
 OPEN_STEPS = 30  # before a selected step that is routine; about those of one write
 SPARE_STEPS = 150  # the routine steps whose rows may fill the room that the others leave
 
@@ -21,6 +22,8 @@ def past_rows(picture: RaftPicture, room: int = 0) -> list[Row]:
     done anything, they get at least half of it.
     """
     position = picture.position
+    if room and not picture.folds and picture.current in (None, position):
+        return _newest_rows(picture, room)
     if not picture.folds or picture.includes is not None or picture.rows_from > position:
         middle = position if picture.current is None else picture.current
         first = max(0, picture.rows_from, middle - STEPS_READ_MAX)
@@ -44,6 +47,18 @@ def past_rows(picture: RaftPicture, room: int = 0) -> list[Row]:
         return rows
     routine = _unfolded_rows(picture, max(first_routine, position + 1 - SPARE_STEPS), position)[-spare:]
     return folded_before(min(row.positions[0] for row in routine)) + routine if routine else rows
+
+
+def _newest_rows(picture: RaftPicture, room: int) -> list[Row]:
+    """Read only as many steps as fill the room."""
+    oldest = max(0, picture.rows_from, picture.position - STEPS_READ_MAX)
+    count = 3 * (room + ROWS_CUT_MAX)
+    while True:
+        first = max(oldest, picture.position - count)
+        rows = _unfolded_rows(picture, first, picture.position)
+        if first == oldest or len(rows) >= room + ROWS_CUT_MAX:
+            return rows
+        count *= 2
 
 
 def _past(picture: RaftPicture) -> Past:

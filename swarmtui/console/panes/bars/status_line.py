@@ -44,7 +44,7 @@ class StatusLine(LineWidget):
             if view.story.scene.conditions or view.story.scene.tasks or not view.story.has_history:
                 return [header_row(pen.line(), [], corner, width)]
         elif self.facts.shows_messages and view.is_at_step and view.steps.states_at(view.step_position):
-            return [_step_header(pen, view, width)]
+            return [_paused_header(pen, view, width)]
         if not self.shows_health and snapshot.connection is ConnectionState.LIVE:
             clauses = [_current_leader_clause(snapshot)] if snapshot.leadership.name else []
             return [header_row(pen.line(), clauses, corner, width)]
@@ -70,15 +70,18 @@ def _with_note(clauses: list[Clause], routine: list[Clause], snapshot: ClusterSn
     return [*urgent, _clause(text, ink=NOTE_INK), *routine] if text else clauses
 
 
-def _step_header(pen: Pen, view: View, width: int) -> Line:
-    """Say who leads at the step that is shown. The snapshot can be some milliseconds before or after that."""
+def _paused_header(pen: Pen, view: View, width: int) -> Line:
     position = view.step_position
-    picture = RaftPicture(view.steps, position, position)
+    corner = f" ‖ PAUSED  step {position + 1:,} of {len(view.steps):,} "
+    return step_header(pen, RaftPicture(view.steps, position, position), view, corner, width)
+
+
+def step_header(pen: Pen, picture: RaftPicture, view: View, corner: str, width: int) -> Line:
+    """Say who leads at the step that is shown. The snapshot can be some milliseconds before or after that."""
     leaders = (CurrentLeader(leader.name, picture.states[leader.name].term) for leader in picture.leaders)
     clauses = [_leader_clause(leader) for leader in leaders] or [_clause("no leader", ink="warn")]
-    time = view.format_time(view.steps.steps[position].time, milliseconds=True)
-    corner = [(f" ‖ PAUSED  step {position + 1:,} of {len(view.steps):,} ", "held-fill")]
-    return header_row(pen.line(), [*clauses, _clause(time, ink="quiet")], corner, width)
+    time = view.format_time(view.steps.steps[view.step_position].time, milliseconds=True)
+    return header_row(pen.line(), [*clauses, _clause(time, ink="quiet")], [(corner, "held-fill")], width)
 
 
 def _with_updates(clauses: list[Clause], snapshot: ClusterSnapshot, room: int) -> list[Clause]:
