@@ -8,7 +8,7 @@ import itertools
 import random
 from collections.abc import Callable
 
-from swarmtui.lab.kit import AppendEntries, AppendEntriesReply, InstallSnapshot, RequestVoteReply, Role
+from swarmtui.lab.kit import AppendEntries, AppendEntriesReply, InstallSnapshot, RequestVote, RequestVoteReply, Role
 from swarmtui.lab.student.calm import Goal
 from swarmtui.lab.student.cluster import StudentCluster
 from swarmtui.lab.student.exchanges import Exchanges
@@ -76,6 +76,7 @@ class Player:
             self._deliver_any: 3,
             self._deliver_late_replies: 3,
             self._deliver_late_requests: 1,
+            self._deliver_old_requests: 1.5,
             self._drop: 0.3,
             self._partition: 0.5,
         }
@@ -196,6 +197,9 @@ class Player:
             self._deliver_late_replies()
         bare_majority = others[: self._cluster.majority - 1]
         self._catch_up_with_all(first, self._draw.choice(([], bare_majority, [*others, second])))
+        if self._draw.random() < 0.3:
+            self._cluster.try_move(MoveKind.HEARTBEAT, second)  # if it still leads, these stay in flight
+            self._deliver_old_requests()
 
     def _elect_any(self) -> None:
         self._elect(self._any_node())
@@ -254,6 +258,23 @@ class Player:
             and packet.message.term == nodes[packet.target].current_term
         ]
         for packet in self._draw.sample(requests, min(len(requests), 2)):
+            self._exchanges.deliver(packet)
+
+    def _deliver_old_requests(self) -> None:
+        """Deliver some requests of earlier terms to one node, which is often a candidate by then."""
+        id = self._any_node()
+        if self._draw.random() < 0.5:
+            self._cluster.try_move(MoveKind.TIMEOUT, id)
+        node = self._cluster.nodes.get(id)
+        requests = [
+            packet
+            for packet in self._cluster.in_flight.values()
+            if node
+            and packet.target == id
+            and packet.message.term < node.current_term
+            and isinstance(packet.message, RequestVote | AppendEntries | InstallSnapshot)
+        ]
+        for packet in self._draw.sample(requests, min(len(requests), 3)):
             self._exchanges.deliver(packet)
 
     def _drop(self) -> None:

@@ -6,12 +6,14 @@ import random
 import pytest
 
 from swarmtui.lab.student.failures import FailureKind
-from swarmtui.lab.student.records import StageStatus
+from swarmtui.lab.student.records import Evidence, StageStatus
 from swarmtui.lab.student.report import report_text
 from swarmtui.lab.student.runs import Outcome
-from swarmtui.lab.student.scripted import ScriptedRun
+from swarmtui.lab.student.scripted import ScriptedRun, play_as_script
+from swarmtui.lab.student.search import Search
 from swarmtui.lab.student.stages import STAGES
 from swarmtui.lab.student.suspects import find_suspects
+from tests.lab.student.later_mistakes import LATER_VARIANTS, edited_whole_solution
 from tests.lab.student.mistakes import HARMLESS, MISTAKES, VARIANTS, edited_solution, fitting_pairs, planted, stage_of
 from tests.lab.student.programs import examine, loaded, search, short_stages
 
@@ -140,3 +142,19 @@ def test_a_found_run_is_a_script_that_fails_with_the_mistake_and_not_without_it(
 def test_a_half_written_file_passes_the_stages_that_it_has_code_for(old, new, statuses):
     verdict = examine(edited_solution([(old, new)]), short_stages(25))
     assert [stage.status for stage in verdict.stages] == statuses
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [*VARIANTS, *(f"whole-{name}" for name in LATER_VARIANTS)])
+def test_no_step_of_a_right_solution_counts_as_a_cause(name):
+    is_whole = name not in VARIANTS
+    source = (
+        edited_whole_solution(LATER_VARIANTS[name.removeprefix("whole-")])
+        if is_whole
+        else edited_solution(VARIANTS[name])
+    )
+    with loaded(source) as program:
+        runs = Search(program, STAGES[-1] if is_whole else CRASHES, "1")
+        played = [move for _ in range(3) for move in play_as_script(program, runs.play_next_run().run).played]
+    remarks = [remark for move in played for step in move.steps for remark in step.remarks]
+    assert [remark.sentence for remark in remarks if remark.evidence is Evidence.CAUSE] == []
