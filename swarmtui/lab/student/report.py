@@ -60,7 +60,7 @@ def _run_value(name: str, verdict: Verdict) -> dict[str, Any]:
     }
 
 
-def report_text(name: str, seed: int, verdict: Verdict) -> str:
+def report_text(name: str, seed: int, verdict: Verdict, *, has_moves: bool = True) -> str:
     """Return the report. Its conclusion is at the end, where a terminal still shows it after a long run."""
     failure = verdict.failure
     if failure and failure.kind is FailureKind.DOES_NOT_LOAD:
@@ -70,7 +70,8 @@ def report_text(name: str, seed: int, verdict: Verdict) -> str:
         paragraphs.append([_passed_sentence(verdict)])
     else:
         suspects = find_suspects(verdict.played)
-        paragraphs.append(list(_run_lines(verdict.played, suspects)))
+        if has_moves:
+            paragraphs.append(list(_run_lines(verdict.played, suspects)))
         paragraphs.append([*failure_lines(name, failure), *_first_wrong_lines(verdict, suspects)])
     return "\n\n".join("\n".join(lines) for lines in paragraphs if lines)
 

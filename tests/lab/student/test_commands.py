@@ -1,7 +1,10 @@
 """`lab new` and `lab test`, with the real processes in which a student's code runs."""
 
+import base64
+import gzip
 import json
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -87,6 +90,49 @@ def test_a_file_may_set_the_encoding_of_its_output(lab):
     source = edited_solution(MISTAKES["votes-twice"])
     Path("my_raft.py").write_text(f"import sys\nsys.stdout.reconfigure(encoding='utf-8')\n{source}")
     assert "VIOLATION" in lab("test", "my_raft.py")[1]
+
+
+def page_words(path: str) -> list[str]:
+    """Return the words of each step of a saved page."""
+    [packed] = re.findall('id="steps">(.*?)</script>', Path(path).read_text())
+    _, page = json.loads(gzip.decompress(base64.b64decode(packed)))
+    return [" ".join(words) for _, words, _ in page["endings"][""]]
+
+
+@pytest.mark.slow
+def test_each_file_gets_a_page_with_its_report_and_its_failing_run(lab):
+    sources = {"ada": edited_solution([]), "bob": edited_solution(MISTAKES["votes-twice"]), "cy": "</script> ("}
+    for name, source in sources.items():
+        Path(name).mkdir()
+        Path(name, "raft.py").write_text(source)
+    files = [f"{name}/raft.py" for name in sources]
+    code, output, _ = lab("test", *files, "--stage", "elections", "--save", "reports", "--format", "json")
+    assert code == 2
+    assert [json.loads(line)["result"] for line in output.splitlines()] == ["passed", "failed", "does not load"]
+    [passed] = page_words("reports/ada-raft.html")
+    assert "Nothing went wrong" in passed
+    report, *steps = page_words("reports/bob-raft.html")
+    assert "VIOLATION of Election Safety" in report
+    assert "The lines that ran" in report
+    assert "are both elected" in steps[-1]
+    [broken] = page_words("reports/cy-raft.html")
+    assert "</script> (" in broken
+
+
+@pytest.mark.parametrize(
+    ("words", "code", "error"),
+    [
+        (["new.py", "old.py", "--save", "."], 1, "old.html already exists"),
+        (["new.py", "--save", "old.html"], 1, "cannot create"),
+        (["a/b.py", "a-b.py", "--save", "."], 2, "both be saved as a-b.html"),
+    ],
+)
+def test_pages_are_refused_before_the_test_and_overwrite_nothing(lab, words, code, error):
+    Path("old.html").write_text("marked")
+    result = lab("test", *words)
+    assert result[:2] == (code, "")
+    assert error in result[2]
+    assert [(path.name, path.read_text()) for path in Path().glob("*.html")] == [("old.html", "marked")]
 
 
 def test_the_guide_shows_a_real_report(lab):
