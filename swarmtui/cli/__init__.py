@@ -7,6 +7,7 @@
     for_console      runs a command in the background for the console
     lesson           runs a lesson on a temporary cluster
     lab              lists, checks or opens the lab's scripts
+    lab_pages        saves the result of `lab test` as web pages
     handover         passes the command to the cluster's warm process, if there is one
     warm, warm_fork  the warm process, and its fork that runs the command
 

@@ -76,13 +76,14 @@ class Player:
             self._deliver_any: 3,
             self._deliver_late_replies: 3,
             self._deliver_late_requests: 1,
-            self._deliver_old_requests: 1.5,
+            self._deliver_old_requests: 0.5,
             self._drop: 0.3,
             self._partition: 0.5,
         }
         if self._stage.has_writes:
             actions[self._write] = 2
             actions[self._diverge] = 1.5
+            actions[self._hear_old_leader] = 0.5
         if self._stage.has_restarts:
             actions[self._reboot] = 4
             actions[self._crash_or_restart] = 0.5
@@ -197,9 +198,16 @@ class Player:
             self._deliver_late_replies()
         bare_majority = others[: self._cluster.majority - 1]
         self._catch_up_with_all(first, self._draw.choice(([], bare_majority, [*others, second])))
-        if self._draw.random() < 0.3:
-            self._cluster.try_move(MoveKind.HEARTBEAT, second)  # if it still leads, these stay in flight
-            self._deliver_old_requests()
+
+    def _hear_old_leader(self) -> None:
+        """Let a leader commit on a bare majority, and one of those then hear the leader before it."""
+        first, second, *others = self._draw.sample(self._cluster.ids, len(self._cluster.ids))
+        if not self._lead_briefly(first, others):
+            return
+        self._cluster.try_move(MoveKind.HEARTBEAT, first)
+        if self._lead_briefly(second, others):
+            self._catch_up_with_all(second, others[: self._cluster.majority - 1])
+            self._deliver_old_requests(others[0])
 
     def _elect_any(self) -> None:
         self._elect(self._any_node())
@@ -260,9 +268,9 @@ class Player:
         for packet in self._draw.sample(requests, min(len(requests), 2)):
             self._exchanges.deliver(packet)
 
-    def _deliver_old_requests(self) -> None:
+    def _deliver_old_requests(self, id: str = "") -> None:
         """Deliver some requests of earlier terms to one node, which is often a candidate by then."""
-        id = self._any_node()
+        id = id or self._any_node()
         if self._draw.random() < 0.5:
             self._cluster.try_move(MoveKind.TIMEOUT, id)
         node = self._cluster.nodes.get(id)
