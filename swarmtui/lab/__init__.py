@@ -10,8 +10,10 @@
     moves       performs a move
     script      the text format of scenes (`scenes/`) and saved runs
     challenges  goals, hints and grading
+    clock       the timers and the messages' times; says which move is due
     base_run    a list of moves that can be played forwards and backwards
     run         such a run on the core
+    timekeeping makes the moves that are due
     screen/     the Textual application
 
 A student's own Raft can take the place of the core:

@@ -99,14 +99,28 @@ def test_the_keys_work_while_a_page_is_saved_and_do_not_change_it():
 
 def test_running_elects_a_leader_and_stepping_back_pauses():
     async def user(app, pilot):
+        await pilot.press("space", "plus", "plus")
+        while not app.lab.run.leaders:
+            app.run_clock()
+        assert "timer  ms" in screen_text(app)
+        await pilot.press("left")
+        assert not app.lab.is_running
+        await pilot.press("home", "S", "a")
+        assert "split vote: nobody can get 2 votes" in screen_text(app)
+
+    drive(Script(), user)
+
+
+def test_a_challenge_runs_without_the_clock():
+    async def user(app, pilot):
         await pilot.press("space")
         for _ in range(20):
             app.run_one_move()
-        assert app.lab.run.cluster.nodes["n1"].is_leader
-        await pilot.press("left")
-        assert not app.lab.is_running
+            app.run_clock()
+        assert list(app.lab.run.leaders) == ["n1"]
+        assert app.lab.run.clock is None
 
-    drive(Script(), user)
+    drive(find_script("break-vote-once", Path()), user)
 
 
 def test_random_keys_violate_nothing():
