@@ -9,6 +9,7 @@
     syntax      parses a move
     moves       performs a move
     script      the text format of scenes (`scenes/`) and saved runs
+    stated_logs the logs and terms with which a script may begin
     challenges  goals, hints and grading
     clock       the timers and the messages' times; says which move is due
     base_run    a list of moves that can be played forwards and backwards

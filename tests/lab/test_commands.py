@@ -40,9 +40,10 @@ def lab(capsys, tmp_path, monkeypatch):
 
 def test_each_scene_is_safe_with_its_rule_and_violated_without_it(lab):
     scenes = [json.loads(line) for line in lab("ls", "--format", "json")[1].splitlines()]
-    assert [scene["name"] for scene in scenes] == list(VIOLATIONS)
+    assert [scene["name"] for scene in scenes] == ["first-election", "split-vote", "figure-7", *VIOLATIONS]
     for scene in scenes:
         assert lab("check", scene["name"])[0] == 0
+    for scene in scenes[-len(VIOLATIONS) :]:
         code, text = lab("check", scene["name"], "--without", scene["rule"], "--format", "json")
         assert (code, json.loads(text)["violations"][0]["name"]) == (1, VIOLATIONS[scene["name"]])
 
@@ -80,6 +81,17 @@ def test_a_challenge_can_be_solved_at_par_but_not_with_its_rule(lab, name):
         (b"nodes 99", "line 1: invalid number of nodes '99'"),
         (b"settle\nnodes 5", "line 2: 'nodes' must come before"),
         pytest.param(b"mark\n" * 101, "line 101: a script is limited to 100 marks", id="marks"),
+        (b"wait 1s", "line 1: invalid time '1s'"),
+        (b"log n1", "line 1: usage: log NODE TERM..."),
+        (b"term n1 2 3", "line 1: usage: term NODE TERM"),
+        (b"log n4 1", "unknown node 'n4'"),
+        (b"log n1 2", "must begin with term 1"),
+        (b"log n1 1 3 2", "the terms in the log of n1 fall"),
+        (b"log n1 1 3\nterm n1 2", "cannot be in term 2"),
+        (b"log n1 1 2 3\nlog n2 1 1 3", "differ before their entries of term 3"),
+        (b"log n1 1 2\nterm n2 1\nterm n3 1", "nobody can have won term 2"),
+        (b"log n1 1 3\nlog n2 1 2\nlog n3 1 2", "nobody can have won term 3"),
+        (b"challenge break-vote-once\nlog n1 1 2", "a challenge cannot state logs"),
         (b"rewind", "line 1: rewind needs an earlier mark"),
         (b"challenge break-persist-vote\nwithout vote-once", "line 2: the challenge"),
         (b"settle\n\xff", "line 2"),

@@ -38,7 +38,7 @@ def drive(script: Script, user, size=(80, 24)) -> None:
 def test_a_scene_is_opened_paged_through_and_replayed_without_its_rule():
     async def user(app, pilot):
         assert "SIMULATED" in screen_text(app)
-        await pilot.press("n", "down", "down", "down", "enter", *["pagedown"] * 9)
+        await pilot.press("n", *["down"] * 6, "enter", *["pagedown"] * 9)
         assert "(e) n1 crashes" in screen_text(app)
         assert "no violation" in screen_text(app)
         await pilot.press("o")
