@@ -8,6 +8,7 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
+from swarmtui.lab.script import SCENES
 from tests.system.docs.website import ROOT, build_site
 
 pytestmark = pytest.mark.release
@@ -150,3 +151,22 @@ def test_the_copy_button_copies_neither_prompts_nor_output(page) -> None:
 def test_no_table_breaks_a_name(page, address: str) -> None:
     page.goto(address)
     assert page.evaluate(BROKEN_NAMES) == []
+
+
+@pytest.mark.parametrize(
+    ("address", "text"), [("getting-started/concepts/", "leads term 2"), ("guides/lab/", "n5 cannot win")]
+)
+def test_a_visitor_steps_through_an_embedded_scene(page, address: str, text: str) -> None:
+    page.goto(address)
+    page.locator("iframe.scene").last.scroll_into_view_if_needed()
+    scene = page.locator("iframe.scene").last.content_frame
+    scene.locator("#screen span").first.wait_for()
+    scene.locator("#forward").press("End")
+    assert text in scene.locator("#screen").inner_text()
+
+
+@pytest.mark.parametrize("name", SCENES)
+def test_the_labs_guide_plays_every_scene(page, name: str) -> None:
+    page.goto("guides/lab/")
+    page.locator("table").get_by_role("link", name=name).click()
+    page.locator("#screen").get_by_text("SIMULATED").wait_for()

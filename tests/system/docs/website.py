@@ -2,7 +2,8 @@
 
 The pages are the Markdown files of `docs/`, and the navigation is the index in `docs/README.md`. A source
 file that a page links to becomes a page too, so the site needs no address of the repository. A broken link fails the
-build. Needs the extra `docs`.
+build. A link to a scene of the lab leads to its saved page, which is embedded if the link is a paragraph of its own.
+Needs the extra `docs`.
 """
 
 import argparse
@@ -12,15 +13,24 @@ import shutil
 import subprocess
 import sys
 import tomllib
+from functools import cache
 from pathlib import Path, PurePosixPath
 
 import tomli_w
 import watchfiles
 
+from swarmtui.console.share.saved_page import SavedPage
+from swarmtui.console.theming import load_themes
+from swarmtui.lab.run import LabRun
+from swarmtui.lab.screen.saved import COLUMNS, saved_steps
+from swarmtui.lab.script import parse_script
+
 ROOT = Path(__file__).parents[3]
 BUILD = ROOT / "build/site"
 SETTINGS = Path(__file__).with_name("website.toml")
 SOURCES = "source"  # the site's folder for the linked files that are not part of the manual
+SCENE_SUFFIX = ".lab"
+SCENE_PARAGRAPH = re.compile(r"(?<=\n\n)\[(.*)\]\((\S*scenes/[\w-]+\.html)\)$", re.MULTILINE)
 PICTURE_SUFFIXES = (".png", ".gif", ".svg")
 LINK_TARGET = re.compile(r"(?<=\]\()(?!https?://|#)[^)#\s]+")
 HEADING = re.compile(r"(##+) (.*)")
@@ -54,6 +64,8 @@ def navigation(index: str) -> list[dict]:
 def place_in_site(path: Path, root: Path) -> PurePosixPath:
     if path.is_relative_to(root / "docs") and path.suffix in (".md", *PICTURE_SUFFIXES):
         return PurePosixPath(path.relative_to(root / "docs"))
+    if path.suffix == SCENE_SUFFIX:
+        return PurePosixPath("scenes", f"{path.stem}.html")
     # The generator would hide a name that begins with a dot, and take a README for its folder's index.
     name = str(path.relative_to(root)).lstrip(".").replace("/", "-")
     return PurePosixPath(SOURCES, f"{name}.md")
@@ -73,7 +85,16 @@ def with_site_links(page: Path, root: Path) -> str:
         file = (page.parent / target[0]).resolve()
         return os.path.relpath(place_in_site(file, root), place_in_site(page, root).parent)
 
-    return LINK_TARGET.sub(in_site, page.read_text())
+    text = LINK_TARGET.sub(in_site, page.read_text())
+    return SCENE_PARAGRAPH.sub(r'\g<0>\n\n<iframe class="scene" src="\2" title="\1" loading="lazy"></iframe>', text)
+
+
+@cache
+def scene_page(name: str, script: str) -> bytes:
+    page = SavedPage(name, COLUMNS, load_themes().themes[0])
+    for step in saved_steps(LabRun(parse_script(name, script))):
+        page.add(step)
+    return page.text().encode()
 
 
 def with_plain_pipes(text: str) -> str:
@@ -115,6 +136,8 @@ def source_page(path: Path, root: Path) -> str:
 def content_in_site(path: Path, root: Path) -> bytes:
     if path.suffix in PICTURE_SUFFIXES:
         return path.read_bytes()
+    if path.suffix == SCENE_SUFFIX:
+        return scene_page(path.stem, path.read_text())
     if path.name in PAGES_OF_TERMS:
         return with_terms_as_headings(with_site_links(path, root)).encode()
     if path.suffix == ".md":
