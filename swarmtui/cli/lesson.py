@@ -27,6 +27,8 @@ from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.lessons.course import Course, Turn
 from swarmtui.lessons.lesson import Lesson, LessonStep
 from swarmtui.lessons.mistakes import find_mistakes
+from swarmtui.lessons.syllabus import OPENING_SCENES
+lazy from swarmtui.cli.lab import show_opening_scene
 lazy from swarmtui.console.lesson_app import LessonApp, Sequel, show_lesson
 lazy from swarmtui.console.tour_app import TourApp
 
@@ -70,7 +72,11 @@ def _started(context: Context, lesson: Lesson) -> Iterator[tuple[Path, Player]]:
 def _show_lessons(context: Context, lesson: Lesson, request: OpenLesson, share: Share | None) -> int:
     """Show this lesson and those that follow it, each on a new cluster, until the user quits. Return the exit code."""
     answers: Sequence[str] = ()
+    is_new = True
     while True:
+        scene = OPENING_SCENES.get(lesson.name) if is_new and lesson.number else None
+        if scene and (scene_code := show_opening_scene(context.out, scene, share)) is not None:
+            return scene_code
         variant = random.choice(lesson.variants())
         with _started(context, variant) as (directory, player):
             app: LessonApp
@@ -82,7 +88,8 @@ def _show_lessons(context: Context, lesson: Lesson, request: OpenLesson, share: 
         if app.sequel is None:
             break
         answers = app.course.answers if app.sequel is Sequel.SAME_PAGE else ()
-        if app.sequel is Sequel.NEXT_LESSON:
+        is_new = app.sequel is Sequel.NEXT_LESSON
+        if is_new:
             lesson = find_lesson(lesson.next_name, context.place.working_directory, check_command)
     if code == DONE:
         parts = (f"deleted the {lesson.noun}'s cluster", app.course.advice_after_quitting)

@@ -27,6 +27,7 @@ PARTS = {
         "three-zones",
     ),
 }
+OPENING_SCENES = {"first-election": "first-election"}  # the scene of the lab that comes before a lesson's cluster
 PART_OF_LESSON = {name: part for part, names in PARTS.items() for name in names}
 ORDER = tuple(PART_OF_LESSON)
 

@@ -94,7 +94,7 @@ def test_browsers_follow_the_console(cluster, browser, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("command", "text"), [("replay old.rec", "REPLAY"), ("lesson run 1", "n3"), ("lab", "SIMULATED")]
+    ("command", "text"), [("replay old.rec", "REPLAY"), ("lesson run 2", "n3"), ("lab", "SIMULATED")]
 )
 def test_other_screens_are_shared(cluster, command, text):
     shutil.copy(RECORDING, cluster.directory / "old.rec")

@@ -35,7 +35,7 @@ COMMANDS = {
     "up": ("quit", ()),
     "replay recording": ("quit", ("q",)),
     "lab": ("quit", ()),
-    "lesson run 1": ("quit", ()),
+    "lesson run 2": ("quit", ()),
     "demo": ("quit", ()),
 }
 WITH_PROGRAM = tuple(COMMANDS)[:4]
@@ -44,7 +44,7 @@ WITH_PROGRAM = tuple(COMMANDS)[:4]
 def cases() -> Iterator[object]:
     for command, (_, keys) in COMMANDS.items():
         for ending in (*keys, *SIGNALS):
-            is_sample = ending in (DETACH, QUIT, signal.SIGQUIT) and command not in ("up", "lesson run 1", "demo")
+            is_sample = ending in (DETACH, QUIT, signal.SIGQUIT) and command not in ("up", "lesson run 2", "demo")
             yield pytest.param(command, ending, marks=pytest.mark.slow if is_sample else pytest.mark.release)
 
 

@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.local.teaching.catalogue import find_lesson, packaged_lessons
+from swarmtui.lab.script import find_script
+from swarmtui.lessons.syllabus import OPENING_SCENES
 from tests.console.support.real_terminal import on_terminal
 from tests.system.cluster.real_cluster import RealCluster
 from tests.system.cluster.teaching.student import PAGE_DOWN, Student
@@ -177,6 +179,11 @@ CLAIMS = {
 @contextmanager
 def student_of(cluster: RealCluster, name: str) -> Iterator[Student]:
     with on_terminal(cluster, f"lesson run {name}", 80, 24) as terminal:
+        if name in OPENING_SCENES:
+            terminal.type("", "SIMULATED")
+            pages = sum(bool(step.caption) for step in find_script(OPENING_SCENES[name], Path()).steps)
+            terminal.type(PAGE_DOWN * pages, "goes on with real managers")
+            terminal.type(PAGE_DOWN, "starting a cluster")
         yield Student(terminal)
         terminal.type("q", "deleted the lesson's cluster")
     assert not list(cluster.directory.glob("state/*/lessons/*"))
