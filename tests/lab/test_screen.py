@@ -113,7 +113,7 @@ def test_running_elects_a_leader_and_stepping_back_pauses():
 
 def test_a_challenge_runs_without_the_clock():
     async def user(app, pilot):
-        await pilot.press("space")
+        await pilot.press("S", "space")
         for _ in range(20):
             app.run_one_move()
             app.run_clock()
