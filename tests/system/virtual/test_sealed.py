@@ -205,12 +205,27 @@ async def test_another_machine_restores_the_files_services_and_the_rest_once_it_
 
     said = await up(world, "made-up", "up -d --restore backup.swarm")
 
-    assert "service hand starts no task because another user's key has encrypted it" in said
+    assert "service hand starts no task because it needs a key that is not here" in said
     assert "config notes has no value" in said
     assert "service web" not in said
     await assert_waits_for_key(world)
     await bring_key_back(world, key)
     await assert_has_what_was_made_by_hand(world)
+
+
+@simulated
+async def test_restart_ends_the_wait_of_a_service_whose_key_is_back(world: World) -> None:
+    await make_by_hand(world)
+    await world.must("down")
+    key = user_key(world).read_bytes()
+    shutil.rmtree(world.environment["XDG_STATE_HOME"])
+    await up(world, "made-up")
+    await world.until(lambda: sum(bool(task.status.error) for task in world.store.all(Task)) >= 4, 120, "the attempts")
+    await bring_key_back(world, key)
+
+    await world.must("restart hand")
+
+    assert world.running("hand")
 
 
 def user_key(world: World) -> Path:

@@ -186,7 +186,7 @@ def _warn_of_lost_key(out: Output, project: LoadedProject) -> None:
     sources = project.file.sources if project.file is not None else ()
     provided = {(source.kind, source.name) for source in sources if not source.external}
     can_be_unlocked = bool(backup.head.locked_keys)
-    cause = "another user's key has encrypted it" if can_be_unlocked else "the backup was saved without --with-secrets"
+    cause = "it needs a key that is not here" if can_be_unlocked else "the backup was saved without --with-secrets"
     other_way = f", or {key_advice()}" if can_be_unlocked else ""
     for kind, names in (("secret", backup.lost_secrets), ("config", backup.lost_configs)):
         for name in names:
