@@ -19,6 +19,7 @@ from swarmtui.lab.student.steering import Steering
 ACTION_COUNTS = (4, 8, 12, 20)
 WEIGHT_FACTORS = (0, 0, 1, 1, 3)
 RACE_MESSAGES_MAX = 14
+SPLIT_TIMEOUTS_MAX = 20
 CALM_CHANCE = 0.1
 STEERING_CHANCE = 0.6  # in the other runs, chance may find a way that the steering does not know
 AWAITED_REPLY = {Role.CANDIDATE: RequestVoteReply, Role.LEADER: AppendEntriesReply}
@@ -57,7 +58,11 @@ class Player:
             self._leave_bare_majority()
         if self._stage.has_writes:
             return Goal.COMMAND
-        return self._draw.choice((Goal.LEADER, Goal.LEADER_DESPITE_REPEATS))
+        if self._draw.random() < 0.4:
+            return Goal.LEADER
+        if self._draw.random() < 0.5:
+            self._split_vote()
+        return Goal.LEADER_DESPITE_REPEATS
 
     def _follow_new_signs(self) -> None:
         signs = self._cluster.signs.found
@@ -157,6 +162,14 @@ class Player:
             self._catch_up_with_all(second, others)
         for id in [second, *others][: len(self._cluster.ids) - self._cluster.majority]:
             self._cluster.try_move(MoveKind.CRASH, id)
+
+    def _split_vote(self) -> None:
+        """Make all running nodes candidates of one term, with their requests in flight."""
+        nodes = self._cluster.nodes
+        term = max((node.current_term for node in nodes.values()), default=0) + 1
+        for id, node in nodes.items():
+            for _ in range(min(term - node.current_term, SPLIT_TIMEOUTS_MAX)):
+                self._cluster.try_move(MoveKind.TIMEOUT, id)
 
     def _catch_up_with_all(self, id: str, peers: list[str]) -> None:
         for peer in peers:
