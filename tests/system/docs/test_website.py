@@ -1,11 +1,12 @@
 """The pages and the navigation from which the manual's site is built. `.ci/run static` builds the site itself."""
 
+import subprocess
 import tomllib
 from pathlib import Path
 
 import pytest
 
-from tests.system.docs.website import ROOT, navigation, prepare, with_plain_pipes
+from tests.system.docs.website import NOT_SEARCHED, ROOT, navigation, prepare, repository_address, with_plain_pipes
 
 INDEX = (ROOT / "docs/README.md").read_text()
 
@@ -48,7 +49,7 @@ def test_linked_source_files_become_pages_also_if_only_another_one_links_to_them
     pages = tmp_path / "build/pages"
     assert (pages / "guides/a.md").read_text() == "See [the tests](../source/tests-README.md.md#folders)."
     linked = (pages / "source/tests-README.md.md").read_text()
-    assert linked == "[a helper](tests-helper.py.md), [back](../guides/a.md)"
+    assert linked == NOT_SEARCHED + "[a helper](tests-helper.py.md), [back](../guides/a.md)"
     assert "LIMIT = 3" in (pages / "source/tests-helper.py.md").read_text()
     assert {"Guide": "guides/a.md"} in tomllib.loads(settings.read_text())["project"]["nav"]
 
@@ -61,3 +62,31 @@ def test_a_link_to_a_missing_file_fails_the_build(tmp_path):
 
 def test_a_pipe_loses_its_backslash_only_in_the_code_of_a_table():
     assert with_plain_pipes("| `a\\|b` | c\\|d |\n`e\\|f`") == "| `a|b` | c\\|d |\n`e\\|f`"
+
+
+@pytest.mark.parametrize(
+    ("remote", "address"),
+    [
+        ("https://example.org/team/swarmtui.git", "https://example.org/team/swarmtui"),
+        ("https://user:token@example.org/team/swarmtui", "https://example.org/team/swarmtui"),
+        ("git@example.org:team/swarmtui.git", "https://example.org/team/swarmtui"),
+        ("ssh://git@example.org:2222/team/swarmtui.git", "https://example.org/team/swarmtui"),
+        ("/srv/swarmtui", None),
+        ("file:///srv/swarmtui", None),
+        ("", None),
+    ],
+)
+def test_the_address_of_a_remote(remote, address):
+    assert repository_address(remote) == address
+
+
+def test_a_page_links_to_the_repository_only_if_the_checkout_has_a_remote(tmp_path):
+    root = checkout_with(tmp_path / "checkout", {"docs/README.md": "Ask in the repository that you cloned."})
+    page = tmp_path / "build/pages/README.md"
+    subprocess.run(["git", "init", "-q"], cwd=root, check=True)
+    prepare(root, tmp_path / "build")
+    assert page.read_text() == "Ask in the repository that you cloned."
+
+    subprocess.run(["git", "remote", "add", "origin", "git@example.org:team/swarmtui.git"], cwd=root, check=True)
+    prepare(root, tmp_path / "build")
+    assert page.read_text() == "Ask in [its repository](https://example.org/team/swarmtui)."

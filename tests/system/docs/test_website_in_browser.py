@@ -16,7 +16,16 @@ pytestmark = pytest.mark.release
 RESULTS_READ = 3
 # What a reader types, and the start of an address that must be among the first results.
 QUERIES = {
-    "quorum": "reference/glossary/#quorum",
+    "simulate a network split": "how-do-i/#cause",
+    "getting started": "how-do-i/#getting-started",
+    "how to stop the cluster": "how-do-i/#stop",
+    "do I need docker": "how-do-i/#know-whether-i-need",
+    "upgrade": "guides/upgrading/",
+    "my raft test fails": "how-do-i/#debug",
+    "restarting containers": "how-do-i/#",
+    "migrattions": "guides/compose-projects/#run-migrations",
+    "reset postgres": "how-do-i/#reset",
+    "quorum": "guides/swarm-runbooks/#a-lost-quorum",
     "what is a term": "reference/glossary/#term",
     "slot": "reference/glossary/#slot",
     "two checkouts": "guides/checkouts/",
@@ -57,7 +66,7 @@ QUERIES = {
     "where is my data": "guides/operations/#where",
     "back up a volume": "guides/",
     "two projects at once": "how-do-i/#run-two",
-    "works on Windows": "getting-started/installation/",
+    "works on Windows": "how-do-i/#run-it-on-windows",
     "Apple silicon": "getting-started/installation/",
     "podman": "getting-started/installation/",
     "https locally": "guides/your-machine/#serve",
@@ -133,10 +142,44 @@ def test_the_search_finds_the_passage(page, query: str, address: str) -> None:
     page.goto("")
     page.locator(".md-search__button").click()
     page.get_by_placeholder("Search").fill(query)
-    results = page.locator("ol li a[href*='?h=']")
+    results = page.locator("dialog.search li a")
     results.first.wait_for()
     found = results.evaluate_all("links => links.map(link => link.pathname.slice(1) + link.hash)")
     assert any(result.startswith(address) for result in found[:RESULTS_READ]), found
+
+
+def test_the_search_works_with_keys_alone(page) -> None:
+    page.goto("guides/checkouts/")
+    page.keyboard.press("/")
+    page.keyboard.type("<b>drain</b> node")
+    page.locator("dialog.search li a").first.wait_for()
+    page.keyboard.press("ArrowDown")
+    page.keyboard.press("Enter")
+    page.wait_for_url("**/guides/placement/#drain*")
+
+
+def test_the_search_finds_no_page_for_contributors(page) -> None:
+    page.goto("")
+    index = page.request.get("search.json").json()
+    pages = {item["location"].partition("#")[0] for item in index["items"]}
+    others = {name for name in pages if name.startswith(("source/", "internals/"))}
+    assert others == {"source/CHANGELOG.md/", "internals/performance/", "internals/raft/"}
+
+
+def test_a_phone_shows_whole_reports_and_opens_pictures(page) -> None:
+    phone = page.context.new_page()
+    phone.set_viewport_size({"width": 375, "height": 700})
+    phone.goto("guides/own-raft/")
+    report = phone.locator("code", has_text="VIOLATION").first
+    assert report.evaluate("code => code.scrollWidth <= code.clientWidth")
+    phone.locator("article img").first.click()
+    phone.wait_for_url("**/*.png")
+
+    phone.goto("")
+    phone.locator("label[for=__search]").click()
+    phone.get_by_placeholder("Search").fill("install")
+    phone.locator("dialog.search li a").first.wait_for()
+    phone.close()
 
 
 def test_the_copy_button_copies_neither_prompts_nor_output(page) -> None:

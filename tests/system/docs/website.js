@@ -5,6 +5,7 @@ for (const block of document.querySelectorAll("pre > code")) {
   const lines = block.textContent.split("\n");
   if (lines[0].startsWith(PROMPT)) {
     const commands = lines.filter((line) => line.startsWith(PROMPT));
+    block.classList.add("session");
     block.dataset.copy = commands.map((line) => line.slice(PROMPT.length)).join("\n");
   }
 }
@@ -18,4 +19,12 @@ for (const code of document.querySelectorAll("table code")) {
     return name;
   });
   code.replaceChildren(...parts);
+}
+
+// A picture of the console is too small to read on a phone, so it links to its file.
+for (const picture of document.querySelectorAll("article img:not(a img)")) {
+  const link = document.createElement("a");
+  link.href = picture.src;
+  picture.replaceWith(link);
+  link.append(picture);
 }

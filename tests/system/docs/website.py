@@ -3,7 +3,7 @@
 The pages are the Markdown files of `docs/`, and the navigation is the index in `docs/README.md`. A source
 file that a page links to becomes a page too, so the site needs no address of the repository. A broken link fails the
 build. A link to a scene of the lab leads to its saved page, which is embedded if the link is a paragraph of its own.
-Needs the extra `docs`.
+Needs the extra `docs`, and npm for the libraries of the search.
 """
 
 import argparse
@@ -24,6 +24,7 @@ from swarmtui.console.theming import load_themes
 from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.saved import COLUMNS, saved_steps
 from swarmtui.lab.script import parse_script
+from tests.system.docs.search.files import add_search
 
 ROOT = Path(__file__).parents[3]
 BUILD = ROOT / "build/site"
@@ -38,13 +39,16 @@ ENTRY = re.compile(r"(?:-|\d+\.) \[(.*?)\]\((.*?)\)")
 TABLE_ROW = re.compile(r"^\|.*", re.MULTILINE)
 CODE = re.compile(r"`[^`]*`")
 NOT_SEARCHED = "---\nsearch:\n  exclude: true\n---\n"
-FOR_CONTRIBUTORS = ("architecture.md", "contributing.md")  # a user's search should not lead there
+# A user's search should not lead to these files and folders.
+FOR_CONTRIBUTORS = ("docs/internals/architecture.md", "docs/internals/contributing.md", "tests", "swarmtui")
 ASSETS = ("website.css", "website.js")
 TERM_ROW = re.compile(r"^\| (.*?) \| (.*) \|$", re.MULTILINE)
 TERM_TABLE_HEAD = re.compile(r"^\|.*\n\|---\|---\|\n", re.MULTILINE)
+REPOSITORY = "the repository that you cloned"  # on the site, these words become a link if the checkout has a remote
+REMOTE = re.compile(
+    r"(?:(?:https|ssh)://(?:[^/]*@)?|[\w.-]+@)(?P<host>[\w.-]+)(?::\d+/|[:/])(?P<path>[\w./-]+?)(?:\.git)?/?"
+)
 PAGES_OF_TERMS = ("glossary.md", "how-do-i.md")
-PUNCTUATION = r"""[\s\-_,:!?=\[\]()\\"`/]+|\.(?!\d)"""
-STOP_WORDS = "a an and are can do does for how i in is it my of on the to what when where why with"
 
 
 def navigation(index: str) -> list[dict]:
@@ -111,13 +115,16 @@ def with_terms_as_headings(page: str) -> str:
     return TERM_ROW.sub(r"### \1\n\n\2\n", TERM_TABLE_HEAD.sub("", page))
 
 
-def search_separator() -> str:
-    """Return the pattern between the words of a page or a query.
+def repository_address(remote: str) -> str | None:
+    """Return the web address for the URL of a Git remote, without a login. A path on this machine has none."""
+    found = REMOTE.fullmatch(remote)
+    return found and f"https://{found['host']}/{found['path']}"
 
-    A result must have every word of the query, and the generator has no stop words. So they count as separators.
-    """
-    spellings = (spelling for word in STOP_WORDS.split() for spelling in (word, word.capitalize()))
-    return rf"{PUNCTUATION}|\b(?:{'|'.join(spellings)})\b"
+
+def with_repository(page: str, root: Path) -> str:
+    origin = subprocess.run(["git", "remote", "get-url", "origin"], cwd=root, capture_output=True, text=True)
+    address = repository_address(origin.stdout.strip())
+    return page.replace(REPOSITORY, f"[its repository]({address})") if address else page
 
 
 def listing(file: Path) -> str:
@@ -141,8 +148,12 @@ def content_in_site(path: Path, root: Path) -> bytes:
     if path.name in PAGES_OF_TERMS:
         return with_terms_as_headings(with_site_links(path, root)).encode()
     if path.suffix == ".md":
-        header = NOT_SEARCHED if path.name in FOR_CONTRIBUTORS else ""
-        return (header + with_plain_pipes(with_site_links(path, root))).encode()
+        for_contributors = any(path.is_relative_to(root / place) for place in FOR_CONTRIBUTORS)
+        header = NOT_SEARCHED if for_contributors else ""
+        page = with_plain_pipes(with_site_links(path, root))
+        if REPOSITORY in page:
+            page = with_repository(page, root)
+        return (header + page).encode()
     return source_page(path, root).encode()
 
 
@@ -170,7 +181,6 @@ def prepare(root: Path, build: Path) -> Path:
 
     settings = tomllib.loads(SETTINGS.read_text())
     settings["project"]["nav"] = navigation(with_site_links(root / "docs/README.md", root))
-    settings["project"]["plugins"] = {"search": {"separator": search_separator()}}
     settings_file = build / "zensical.toml"
     write_if_changed(settings_file, tomli_w.dumps(settings).encode())
     return settings_file
@@ -182,10 +192,12 @@ def generator(action: str, settings_file: Path) -> list[str]:
 
 def build_site(root: Path, build: Path) -> int:
     """Return the generator's exit code, which is not 0 if a link or its anchor is broken."""
+    add_search(build)
     return subprocess.run([*generator("build", prepare(root, build)), "--strict"]).returncode
 
 
 def serve_site(root: Path, build: Path) -> None:
+    add_search(build)
     with subprocess.Popen(generator("serve", prepare(root, build))) as server:
         try:
             for _ in watchfiles.watch(root / "docs", raise_interrupt=False):
