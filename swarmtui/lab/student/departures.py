@@ -120,7 +120,8 @@ def _received(step: StudentStep) -> Departures:
         case InstallSnapshot():
             yield from _snapshot_request(step, message)
         case RequestVoteReply(vote_granted=False) if before.role is not Role.LEADER and after.role is Role.LEADER:
-            yield Remark(SAFETY, "becomes leader on a reply that refuses the vote")
+            # Right code may count its votes at every reply, so the count may have been wrong before.
+            yield Remark(SAFETY, "becomes leader on a reply that refuses the vote", SYMPTOM)
         case AppendEntriesReply() if before.role is Role.LEADER and after.role is Role.LEADER:
             yield from _append_reply(step, step.received.sender, message)
 
