@@ -1,75 +1,71 @@
-"""The time from a key to the lab's repainted screen, after 1,000 moves: `python -m tests.bench.bench_lab`.
+"""`python -m tests.bench.bench_lab`: saving a run as a web page, and the lab's clock while nothing happens.
 
-It runs the real command in a pseudo-terminal of 160x48, with five nodes. The baseline is the same after 30 moves.
+A page's time is that of the whole command. The clock's is CPU time, without drawing.
 """
 
-import argparse
-import os
-import random
-import select
 import statistics
 import subprocess
 import sys
 import tempfile
-import termios
 import time
 from pathlib import Path
 
 from swarmtui.lab.run import LabRun
-from swarmtui.lab.script import Script
-from tests.lab.random_moves import make_random_move
+from swarmtui.lab.script import parse_script
+from swarmtui.lab.timekeeping import pass_time
 
-BASELINE_MOVES = 30
-QUIET_S, TIMEOUT_S = 0.15, 30
-BACK, FORWARD = b"\x1b[D", b"\x1b[C"
-KEYS = [BACK] * 10 + [FORWARD] * 10 + [b"t", b"\r", b"a", b"w", b"\t"] * 2
-
-
-def painted_at(terminal: int) -> float:
-    """Wait for output, and return the time of its last byte."""
-    assert select.select([terminal], [], [], TIMEOUT_S)[0], "the screen did not change"
-    while True:
-        os.read(terminal, 1 << 16)
-        last = time.perf_counter()
-        if not select.select([terminal], [], [], QUIET_S)[0]:
-            return last
+RUNS = 3
+SECOND_MS = 1000
+WRITE_INTERVAL_MS = 100
+IDLE_PART_S = 30  # of the lab's time, which takes twenty minutes on the screen
+IDLE_PARTS = 3
 
 
-def key_times_ms(script: Path) -> list[float]:
-    terminal, child = os.openpty()
-    termios.tcsetwinsize(child, (48, 160))
-    command, env = [sys.executable, "-m", "swarmtui", "lab", str(script)], {**os.environ, "TERM": "xterm-256color"}
-    with subprocess.Popen(command, stdin=child, stdout=child, stderr=child, env=env) as process:
-        os.close(child)
-        try:
-            output, times = b"", []
-            while b"SIMULATED" not in output:
-                output += os.read(terminal, 1 << 16)
-            for key in [b"\t", *KEYS]:
-                pressed = time.perf_counter()
-                os.write(terminal, key)
-                times.append((painted_at(terminal) - pressed) * 1000)
-            return times[1:]  # the first key also waits for the rest of the first frame
-        finally:
-            process.kill()
-            os.close(terminal)
+def elected_run() -> LabRun:
+    run = LabRun(parse_script("nodes 5\n", "bench"))
+    pass_time(run, SECOND_MS)
+    return run
+
+
+def script_with_writes(move_count: int) -> str:
+    run = elected_run()
+    (leader,) = run.leaders
+    while run.position < move_count:
+        run.make_move(f"write {leader}")
+        pass_time(run, WRITE_INTERVAL_MS)
+    return "nodes 5\n" + "".join(f"{step.move}\n" for step in run.steps[:move_count])
+
+
+def measure_page(name: str, scene: str, folder: Path) -> None:
+    page = folder / "page.html"
+    times = []
+    for _ in range(RUNS):
+        page.unlink(missing_ok=True)
+        began = time.perf_counter()
+        subprocess.run(
+            [sys.executable, "-m", "swarmtui", "lab", scene, "--save", page], check=True, capture_output=True
+        )
+        times.append(time.perf_counter() - began)
+    print(f"{name:12} {statistics.median(times):5.2f} s {page.stat().st_size / 1000:5.0f} kB", flush=True)
+
+
+def measure_idle_clock() -> None:
+    run = elected_run()
+    for part in range(1, IDLE_PARTS + 1):
+        began = time.process_time()
+        pass_time(run, IDLE_PART_S * SECOND_MS)
+        print(f"idle, part {part} {time.process_time() - began:5.2f} s {run.position:5} moves", flush=True)
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--moves", type=int, default=1000)
-    parser.add_argument("--rounds", type=int, default=3)
-    options = parser.parse_args()
-    for moves in (BASELINE_MOVES, options.moves):
-        run, rng = LabRun(Script(nodes=5)), random.Random(1)
-        for _ in range(moves):
-            make_random_move(run, rng)
-        with tempfile.TemporaryDirectory() as directory:
-            script = Path(directory, "run.lab")
-            script.write_text(run.text())
-            rounds = [key_times_ms(script) for _ in range(options.rounds)]
-        median, worst = (statistics.median(map(figure, rounds)) for figure in (statistics.median, max))
-        print(f"after {moves} moves: median {median:.0f} ms, worst {worst:.0f} ms")
+    with tempfile.TemporaryDirectory() as temporary:
+        folder = Path(temporary)
+        measure_page("figure-8", "figure-8", folder)
+        for move_count in (100, 1000):
+            script = folder / "writes.lab"
+            script.write_text(script_with_writes(move_count))
+            measure_page(f"{move_count} moves", str(script), folder)
+    measure_idle_clock()
 
 
 if __name__ == "__main__":
