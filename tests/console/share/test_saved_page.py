@@ -46,6 +46,9 @@ def test_a_reader_steps_links_and_saves_a_picture_and_text_stays_text(browser, t
     assert page.title() == "<img src=x>"
     assert MARKUP in page.inner_text("#screen")
     assert page.locator("img").count() == 0
+    size = page.locator("#viewport").bounding_box()
+    page.click("#viewport")
+    assert page.locator("#viewport").bounding_box() == size
     page.keyboard.press("PageDown")
     assert "Two stand." in page.inner_text("#screen")
     page.keyboard.press("o")
@@ -61,6 +64,8 @@ def test_a_reader_steps_links_and_saves_a_picture_and_text_stays_text(browser, t
     assert phone.evaluate("document.documentElement.scrollWidth") == 390
     swipe_left(phone)
     wait_for(lambda: phone.inner_text("#link").startswith("4/"), "the next step")
+    phone.tap("#viewport")
+    wait_for(lambda: phone.locator("#viewport").bounding_box()["width"] > 390, "the zoom")
 
 
 @pytest.mark.slow

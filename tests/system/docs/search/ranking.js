@@ -36,6 +36,8 @@ const WORD = /[\p{L}\p{N}]+/gu;
 const FIELD_WEIGHTS = { title: 3, page: 1.5, text: 1 };
 const REFERENCE_WEIGHT = 1;
 const GUIDE_WEIGHT = 1.5;
+const WHOLE_TITLE_WEIGHT = 2;
+const TITLE_TERMS_MIN = 2; // a title of one word is covered too easily
 const MIN_PREFIX_LENGTH = 3;
 const MIN_MISSPELT_LENGTH = 6;
 
@@ -63,6 +65,12 @@ function weight(location) {
   return isReference ? REFERENCE_WEIGHT : GUIDE_WEIGHT;
 }
 
+// A long question matches many words in any long section. A title that it covers is the better sign.
+function shareOfTitle(result) {
+  const terms = words(result.title).filter(term);
+  return terms.filter((word) => isMatch(word, result)).length / Math.max(terms.length, TITLE_TERMS_MIN);
+}
+
 /** Return a function from a question to the sections, best first. Each has a location, page, title and text. */
 export function ranking(sections) {
   const index = new MiniSearch({
@@ -81,5 +89,9 @@ export function ranking(sections) {
     },
   });
   index.addAll(sections);
-  return (question) => index.search(question);
+  return (question) => {
+    const results = index.search(question);
+    for (const result of results) result.score *= 1 + WHOLE_TITLE_WEIGHT * shareOfTitle(result) ** 2;
+    return results.sort((first, second) => second.score - first.score);
+  };
 }
