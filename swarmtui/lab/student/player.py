@@ -171,6 +171,13 @@ class Player:
             for _ in range(min(term - node.current_term, SPLIT_TIMEOUTS_MAX)):
                 self._cluster.try_move(MoveKind.TIMEOUT, id)
 
+    def _leave_entries_in_flight(self, id: str, peer: str) -> None:
+        """Let a leader send entries that the peer does not get yet. Some send none until a heartbeat is answered."""
+        for packet in self._cluster.try_move(MoveKind.HEARTBEAT, id):
+            if packet.target == peer and isinstance(packet.message, AppendEntries) and not packet.message.entries:
+                for reply in self._exchanges.deliver(packet):
+                    self._exchanges.deliver(reply)
+
     def _catch_up_with_all(self, id: str, peers: list[str]) -> None:
         for peer in peers:
             self._exchanges.catch_up(id, peer, len(self._cluster.history.logs[id]) - 1)
@@ -217,7 +224,7 @@ class Player:
         first, second, *others = self._draw.sample(self._cluster.ids, len(self._cluster.ids))
         if not self._lead_briefly(first, others):
             return
-        self._cluster.try_move(MoveKind.HEARTBEAT, first)
+        self._leave_entries_in_flight(first, others[0])
         if self._lead_briefly(second, others):
             self._catch_up_with_all(second, others[: self._cluster.majority - 1])
             self._deliver_old_requests(others[0])
