@@ -27,6 +27,7 @@ class Exchanges:
         self._delay_chance = draw.choice((0, 0, 0.1, 0.3))  # that a message of a talk stays in flight
         self._copy_chance = draw.choice((0, 0.3, 1))  # that a copy of a delivered message stays in flight
         self._repeats_refusals = draw.random() < 0.3  # so that a leader goes back further than it needs to
+        self._confirmations: dict[tuple[int, int], set[str]] = {}  # the followers, by the entry's term and index
 
     def peers_of(self, id: str) -> list[str]:
         """Return the other nodes in random order."""
@@ -91,9 +92,21 @@ class Exchanges:
                     self.deliver(packet, keeps_copy=True)
             waiting += [answer for answer in self.deliver(packet) if answer.target in (leader, peer)]
             if reply and reply.success and has_entry(cluster.history.logs[peer], index, entry):
+                self._let_commit(leader, peer, entry.term, index)
                 return
             if cluster.nodes[peer].current_term > cluster.nodes[leader].current_term and not waiting:
                 return
+
+    def _let_commit(self, leader: str, peer: str, term: int, index: int) -> None:
+        """Note the peer's confirmation. Some leaders count the copies only when their heartbeat timer expires."""
+        cluster = self._cluster
+        node = cluster.nodes[leader]
+        if not cluster.is_leader(leader) or term != node.current_term:
+            return
+        followers = self._confirmations.setdefault((term, index), set())
+        followers.add(peer)
+        if len(followers) + 1 >= cluster.majority and node.commit_index < index:
+            cluster.try_move(MoveKind.HEARTBEAT, leader)
 
     def _depose(self, leader: str) -> None:
         """Let a leader hear of a newer term."""

@@ -158,3 +158,12 @@ def test_no_step_of_a_right_solution_counts_as_a_cause(name):
         played = [move for _ in range(3) for move in play_as_script(program, runs.play_next_run().run).played]
     remarks = [remark for move in played for step in move.steps for remark in step.remarks]
     assert [remark.sentence for remark in remarks if remark.evidence is Evidence.CAUSE] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("variant", "mistake"),
+    [("empty-heartbeats", "candidate-obeys-old-leader"), ("commits-with-heartbeats", "only-last-terms-compared")],
+)
+def test_a_mistake_is_found_in_a_style_that_needs_more_heartbeats(variant, mistake):
+    assert isinstance(search(planted(variant, mistake), stage_of(mistake), seed=3), Outcome)
