@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 
 from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.datadir.user_state import state_directory
 from swarmtui.engine.database_signs import marks_database_directory
 
 # swarmtui, Git and Python write to these by themselves.
@@ -16,6 +17,7 @@ def walk_files(top: str, should_enter: Callable[[str], bool]) -> Iterator[os.Dir
 
     The directories of databases are skipped, and so is what cannot be read, which is usually one of those.
     """
+    own_state = os.path.realpath(state_directory())  # it lies in a project that is the home directory
     pending = [top]
     while pending:
         directory = pending.pop()
@@ -29,5 +31,5 @@ def walk_files(top: str, should_enter: Callable[[str], bool]) -> Iterator[os.Dir
                 continue
             if not entry.is_dir(follow_symlinks=False):
                 yield entry
-            elif should_enter(entry.path):
+            elif entry.path != own_state and should_enter(entry.path):
                 pending.append(entry.path)

@@ -96,6 +96,15 @@ def test_a_written_file_counts_if_the_service_can_read_it_as_code(tmp_path, keys
     assert project.edited_name() == (Path(written).name if counts else "")
 
 
+def test_our_own_state_is_no_edit_even_if_it_lies_in_the_project(tmp_path, monkeypatch):
+    project = Project(tmp_path / "shop", PROCESS)
+    monkeypatch.setenv("XDG_STATE_HOME", str(project.directory / "state"))
+    project.write("state/swarmtui/clusters/shop.json")
+    assert project.edited_name() == ""
+    project.write("state/machine.py")
+    assert project.edited_name() == "machine.py"
+
+
 def test_a_deletion_counts_at_every_later_scan(tmp_path):
     project = Project(tmp_path / "shop", PROCESS)
     shutil.rmtree(project.directory / "src")
