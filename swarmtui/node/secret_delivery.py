@@ -40,7 +40,8 @@ def _plaintext(record: Secret | Config | None, directory: Path) -> bytes:
         raise _Unavailable("was removed")
     if isinstance(record, Config):
         if record.sealed:
-            raise _Unavailable(f"{KEY_IS_LOST}; set it again with swarmtui config update, or {key_advice()}")
+            update = f"swarmtui config update {record.name} FILE"
+            raise _Unavailable(f"{KEY_IS_LOST}; set it again with {update}, or {key_advice()}")
         return record.data
     authority = NodeLayout(directory).cluster.authority
     try:

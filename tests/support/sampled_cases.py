@@ -6,6 +6,7 @@ commits in a row run them all. The tests of our promises run in full, and so do 
 
 import os
 import shlex
+import shutil
 import subprocess
 from collections import defaultdict
 from collections.abc import Sequence
@@ -36,7 +37,7 @@ def left_for_release[T](cases: Sequence[T], sample: int) -> list[T]:
 
 def sample_of_commit(checkout: Path) -> int:
     """Return the number of commits, modulo the stride. A copy without Git's history always gets 0."""
-    if not (checkout / ".git").exists():
+    if not (checkout / ".git").exists() or shutil.which("git") is None:
         return 0
     counted = subprocess.run(["git", "rev-list", "--count", "HEAD"], cwd=checkout, capture_output=True, check=False)
     return int(counted.stdout or 0) % STRIDE

@@ -97,13 +97,13 @@ def test_the_commands_of_the_block_tell_broken_edits_from_working_ones(agents: t
     assert "restarted" not in agent.run(CHECK).stdout
 
     agent.edit("app.py", '"ok"', "misspelt")
-    agent.edit("api/api.py", "health():", "health(:")
     said = agent.run(CHECK, expect=1).stderr
-    assert "web is unhealthy" in said
-    assert "api is unhealthy" in said
+    assert "not healthy yet: /health returned 500" in said
     assert "last output of web.1" in said
     assert "NameError: name 'misspelt'" in agent.run("logs --latest --tail 50 web").stdout
     agent.edit("app.py", '"ok"', '"ok" + ""')
+    agent.edit("api/api.py", "health():", "health(:")
+    assert "api is unhealthy" in agent.run(CHECK, expect=1).stderr
     agent.edit("api/api.py")
     agent.wait_until_working()
 

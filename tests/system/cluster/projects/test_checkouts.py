@@ -281,7 +281,7 @@ def test_the_other_checkouts_database_is_refused_again_after_scale(checkout: Wor
 
 
 @pytest.mark.skipif(not IS_LINUX, reason="only Linux refuses another checkout's tasks")
-def test_only_a_stop_that_names_the_database_lets_run_use_another_checkouts(checkout: Worktree, port: int) -> None:
+def test_only_a_scale_to_0_lets_run_use_another_checkouts_database(checkout: Worktree, port: int) -> None:
     main = checkout("shop")
     write_compose_file(main, f"{port}:auto")
     (main.directory / "call.py").write_text(CALLER.format(port=port))
@@ -292,6 +292,9 @@ def test_only_a_stop_that_names_the_database_lets_run_use_another_checkouts(chec
     second.run("run", "docs", "python", "-S", "call.py")
     assert rows(main) == []
     second.run("stop", "db")
+    second.run("run", "docs", "python", "-S", "call.py")
+    assert rows(main) == []
+    second.run("up", "-d", "--scale", "db=0", "db", "docs")
     second.run("run", "docs", "python", "-S", "call.py")
     assert rows(main) == ["second"]
 
