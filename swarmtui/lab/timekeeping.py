@@ -7,6 +7,7 @@ from swarmtui.lab.clock import Due, EventKind
 from swarmtui.lab.syntax import InvalidMove, Timer
 
 IDLE_ROUNDS_KEPT = 4
+COUNTING_ROUNDS_KEPT = 40  # if only a student's own variables change, which may count up to an action
 ROUND_MOVES_MAX = 100
 
 
@@ -42,8 +43,13 @@ def _take_back_idle_round(run: BaseRun, heartbeat: str) -> None:
         return
     if any(step.line or not step.move.startswith(("deliver ", "timeout ")) for step in run.steps[end - length : end]):
         return
-    sentences = [played.sentence for played in run.played[end - length * IDLE_ROUNDS_KEPT :]]
-    if sentences == sentences[:length] * IDLE_ROUNDS_KEPT:
+    if run.has_same_own_variables(end - length, end):
+        sentences = [played.sentence for played in run.played[end - length * IDLE_ROUNDS_KEPT :]]
+        is_idle = sentences == sentences[:length] * IDLE_ROUNDS_KEPT
+    else:
+        starts = range(end - length * COUNTING_ROUNDS_KEPT, end, length)
+        is_idle = starts[0] > 0 and all(run.has_same_state(start, end) for start in starts)
+    if is_idle:
         run.go_to(end - length)
 
 

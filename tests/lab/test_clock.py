@@ -9,7 +9,8 @@ from swarmtui.lab.run import LabRun
 from swarmtui.lab.script import Script, parse_script
 from swarmtui.lab.student_run import StudentRun
 from swarmtui.lab.syntax import InvalidMove
-from swarmtui.lab.timekeeping import expire_timers_together, make_move_after, pass_time
+from swarmtui.lab.timekeeping import COUNTING_ROUNDS_KEPT, expire_timers_together, make_move_after, pass_time
+from tests.lab.student.mistakes import edited_solution
 
 SECOND_MS = 1000
 
@@ -42,6 +43,21 @@ def test_idle_heartbeats_keep_the_leader_and_do_not_lengthen_the_run(run):
     assert len(leaders) == 1
     assert run.leaders == leaders
     assert abs(run.position - position) < 2 * len(run.ids)
+
+
+@pytest.mark.slow
+def test_code_that_counts_its_heartbeats_can_idle_too_but_first_reaches_its_count(tmp_path):
+    heartbeat = "def on_heartbeat_timeout(self):"
+    counting = f"{heartbeat}\n        self.round = getattr(self, 'round', 0) + 1"
+    file = tmp_path / "counting.py"
+    file.write_text(edited_solution([(heartbeat, counting)]))
+    with StudentRun(file, file.name, Script(nodes=3)) as run:
+        pass_time(run, SECOND_MS + COUNTING_ROUNDS_KEPT * HEARTBEAT_MS)
+        position = run.position
+        pass_time(run, 10 * HEARTBEAT_MS)
+        (leader,) = run.leaders
+        assert int(run.nodes[leader].variables["round"]) >= COUNTING_ROUNDS_KEPT
+        assert abs(run.position - position) < 2 * len(run.ids)
 
 
 def test_timers_that_expire_together_split_the_vote_until_the_next_term(run):
