@@ -9,7 +9,7 @@ from swarmtui.lab.run import LabRun
 from swarmtui.lab.script import parse_script
 from swarmtui.lab.stated_logs import StatedNode, why_unreachable
 from tests.lab.random_moves import make_random_move
-from tests.lab.test_runs import scene, screen_lines
+from tests.lab.scenes import scene, screen_lines
 
 LAGGING = "log n1 1 2 2\nlog n2 1 2\nterm n3 1"
 

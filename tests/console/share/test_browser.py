@@ -4,46 +4,21 @@ import shutil
 
 import pytest
 
+from tests.console.share.browsers import DEVICES, MARKUP
 from tests.console.share.urls import shared_url
 from tests.console.share.viewer import changes_until, request
 from tests.console.support.real_terminal import on_terminal
 from tests.console.support.recordings import RECORDING
 from tests.support.waiting import wait_for
-from tests.system.cluster.real_cluster import RealCluster, ended
 
 pytestmark = [pytest.mark.slow, pytest.mark.cluster]
 
-MARKUP = "<script>alert(1)</script><img src=x>"
-DEVICES = {
-    "desktop": {"viewport": {"width": 1440, "height": 900}},
-    "phone": {
-        "viewport": {"width": 390, "height": 844},
-        "device_scale_factor": 3,
-        "is_mobile": True,
-        "has_touch": True,
-    },
-}
 IS_NOTICE_IN_VIEW = """() => {
     const { left, right, top, bottom } = document.getElementById("notice").getBoundingClientRect();
     const { offsetLeft: x, offsetTop: y, width, height } = visualViewport;
     return left >= x - 1 && right <= x + width + 1 && top >= y && bottom <= y + height;
 }"""
 ROW_ENDS = "[...document.querySelectorAll('#screen div')].map(row => row.lastChild.getBoundingClientRect().right)"
-
-
-@pytest.fixture
-def browser():
-    api = pytest.importorskip("playwright.sync_api", reason="not installed: playwright")
-    chromium = shutil.which("chromium") or pytest.skip("not installed: chromium")
-    with api.sync_playwright() as playwright:
-        yield playwright.chromium.launch(executable_path=chromium, args=["--disable-gpu", "--disable-quic"])
-
-
-@pytest.fixture
-def cluster(tmp_path):
-    real = RealCluster(tmp_path)
-    yield real
-    ended(real)
 
 
 def test_browsers_follow_the_console(cluster, browser, tmp_path):

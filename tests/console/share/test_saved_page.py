@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from swarmtui.cli.main import main
-from tests.console.share.test_browser import DEVICES, MARKUP, browser, cluster  # noqa: F401
+from tests.console.share.browsers import DEVICES, MARKUP
 from tests.console.support.recordings import RECORDING
 from tests.support.waiting import wait_for
 
@@ -22,7 +22,7 @@ ALL_TEXT = """() => {
 UNPACKED = "async () => JSON.stringify(await unpack())"
 
 
-def opened(browser, path, device="desktop", address=""):  # noqa: F811
+def opened(browser, path, device="desktop", address=""):
     page = browser.new_page(**DEVICES[device])
     page.goto(path.as_uri() + address)
     page.locator("#screen span").first.wait_for()
@@ -36,7 +36,7 @@ def swipe_left(page) -> None:
 
 
 @pytest.mark.slow
-def test_a_reader_steps_links_and_saves_a_picture_and_text_stays_text(browser, tmp_path):  # noqa: F811
+def test_a_reader_steps_links_and_saves_a_picture_and_text_stays_text(browser, tmp_path):
     script = tmp_path / "<img src=x>.lab"
     script.write_text(f"# </script>{MARKUP}\nrule vote-once\n# Two stand.\ntimeout n1\ntimeout n3\n# End.\nsettle\n")
     path = tmp_path / "run.html"
@@ -70,7 +70,7 @@ def test_a_reader_steps_links_and_saves_a_picture_and_text_stays_text(browser, t
 
 @pytest.mark.slow
 @pytest.mark.cluster
-def test_a_recordings_page_has_only_the_named_values_and_no_error(cluster, browser):  # noqa: F811
+def test_a_recordings_page_has_only_the_named_values_and_no_error(cluster, browser):
     directory = cluster.directory
     (directory / "Procfile").write_text("idle: echo private-output; sleep 1000\n")
     cluster.run("up", "-d")
