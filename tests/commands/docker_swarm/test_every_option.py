@@ -73,6 +73,7 @@ OTHER_LINES = {
     "node update --role": "{} n4",
     "drain --yes": "{} n4",
     "replay --format": f"--events {{}} {RECORDING}",
+    "replay --show-key": f"--save run.html {{}} {RECORDING}",
     "service update --detach": "{} shop_old",
     "service update --quiet": "{} shop_old",
     "service update --yes": "--detach --force {} shop_old",
