@@ -64,6 +64,8 @@ def test_a_reader_steps_links_and_saves_a_picture_and_text_stays_text(browser, t
     assert phone.evaluate("document.documentElement.scrollWidth") == 390
     swipe_left(phone)
     wait_for(lambda: phone.inner_text("#link").startswith("4/"), "the next step")
+
+    phone = opened(browser, path, "phone")  # after a fast swipe, Chromium takes a tap only to stop the scrolling
     phone.tap("#viewport")
     wait_for(lambda: phone.locator("#viewport").bounding_box()["width"] > 390, "the zoom")
 

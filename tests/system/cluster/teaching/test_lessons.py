@@ -24,7 +24,8 @@ def test_a_lesson_passes_its_check_and_leaves_nothing(cluster, name):
     said = result.stdout
     assert said.endswith(f"{name}: passed\n")
     assert not list(cluster.directory.glob("state/*/lessons-done"))
-    assert "none" not in said
+    steps = said[said.index("step 1/") :]  # the goal before them has no variables
+    assert "none" not in steps, "a sentence has a variable without a value"
     assert not list(cluster.directory.glob("state/*/lessons/*"))
 
 
