@@ -10,6 +10,7 @@
     lab_pages        saves the result of `lab test` as web pages
     handover         passes the command to the cluster's warm process, if there is one
     warm, warm_fork  the warm process, and its fork that runs the command
+    warm_rules       which commands that fork may run
 
 Textual is imported only when the console opens. Help reads only the command index, and imports neither trio nor attrs.
 """

@@ -7,7 +7,8 @@
    GO, with our open files       --> the command begins only now
                                  <-- the exit code, the negated signal number, or NOT_BEGUN
 
-After any failure before GO, this process runs the command itself. A command that has begun is never run a second time.
+After any failure before GO, and after NOT_BEGUN, this process runs the command itself. A command that has changed or
+printed anything is never run a second time.
 Our open files are not sent before GO: a suspended warm process would keep our output pipe open and block its reader.
 SIGINT and SIGTSTP are forwarded to the fork. Any other signal kills this process, which also ends the fork.
 
@@ -39,15 +40,18 @@ UNKNOWN = 3  # the exit code for an unknown outcome
 INTERRUPTED = 130
 FORWARDED_SIGNALS = (signal.SIGINT, signal.SIGTSTP)
 GO = b"!"
-NOT_BEGUN = b"?"  # the fork did not get our descriptors, because of a limit or a security module
+NOT_BEGUN = b"?"  # the fork did not get our descriptors, or has given the command back (`util.tentative`)
 
 
-def run_in_warm_process(argv: list[str]) -> int | None:
-    """Run a command in a warm process and return its exit code, or None if this process must run it."""
+def run_in_warm_process(argv: list[str], *, only_own: bool = False) -> int | None:
+    """Run a command in a warm process and return its exit code, or None if this process must run it.
+
+    `only_own` allows only the warm process of the cluster around the working directory.
+    """
     if not is_warm_process_enabled() or not (sys.stdin and sys.stdout and sys.stderr) or _is_being_debugged():
         return None
     try:
-        paths = _warm_sockets()
+        paths = _warm_sockets(only_own=only_own)
         deadline = time.monotonic() + RESPONSE_TIMEOUT_S
         for path in paths:
             if (fork := _request_fork(path, argv, deadline)) is not None:
@@ -59,19 +63,30 @@ def run_in_warm_process(argv: list[str]) -> int | None:
     return None
 
 
-def _warm_sockets() -> list[str]:
+def _warm_sockets(*, only_own: bool) -> list[str]:
     """Return the sockets of all warm processes that use the same interpreter as this process.
 
-    If a cluster runs in the working directory, its warm process comes first, because it has already loaded the
+    If a cluster runs around the working directory, its warm process comes first, because it has already loaded the
     certificate that the command will need.
     """
     interpreter_tag = f"-{interpreter_hash()}-"
     paths = [path for path in socket_paths() if interpreter_tag in path]
-    if len(paths) > 1 and os.path.isfile(HOST_INFO):
-        with open(HOST_INFO, "rb") as file:
-            info = os.fsdecode(file.read(HOST_INFO_BYTES_MAX))
-        paths.sort(key=lambda path: path not in info)
-    return paths
+    if len(paths) < 2 and not only_own:
+        return paths
+    info = _read_nearest_host_info()
+    own_paths = [path for path in paths if path in info]
+    return own_paths if only_own else own_paths + [path for path in paths if path not in info]
+
+
+def _read_nearest_host_info() -> str:
+    """Return the `host.json` of the nearest cluster in or above the working directory, or "" if that is not running."""
+    directory = os.getcwd()
+    while not os.path.isdir(os.path.dirname(path := os.path.join(directory, HOST_INFO))) and directory != "/":
+        directory = os.path.dirname(directory)
+    if not os.path.isfile(path):
+        return ""
+    with open(path, "rb") as file:
+        return os.fsdecode(file.read(HOST_INFO_BYTES_MAX))
 
 
 def _is_being_debugged() -> bool:
@@ -116,8 +131,8 @@ def _send_request(connection: socket, argv: list[str]) -> None:
     """Send the command line and this process's settings, as texts that are separated by NUL, after their total size."""
     mask = os.umask(0o077)  # the umask can only be read by setting it
     os.umask(mask)
-    reads_terminal = "yes" if "-" in argv and os.isatty(0) else ""
-    texts = [str(mask), reads_terminal, str(len(argv)), *argv]
+    has_terminal = "yes" if os.isatty(0) else ""
+    texts = [str(mask), has_terminal, str(len(argv)), *argv]
     texts += [f"{name}={value}" for name, value in os.environ.items()]
     data = os.fsencode("\0".join(texts))
     connection.sendall(len(data).to_bytes(4, "big") + data)
@@ -136,7 +151,7 @@ def _run_in_fork(connection: socket, pid: int) -> int | None:
     try:
         connection.sendmsg([GO], [(SOL_SOCKET, SCM_RIGHTS, descriptors)])
         previous_handlers = {number: signal.getsignal(number) for number in FORWARDED_SIGNALS}
-        _forward_signals(pid)
+        interrupts = _forward_signals(pid)
     finally:
         os.close(directory_descriptor)
         signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
@@ -151,7 +166,7 @@ def _run_in_fork(connection: socket, pid: int) -> int | None:
     if answer == NOT_BEGUN:
         for number, handler in previous_handlers.items():
             signal.signal(number, handler)
-        return None
+        return INTERRUPTED if interrupts else None
     status = int(answer)
     if status < 0:
         # Setting a handler for SIGKILL raises OSError. The caller would take that to mean that the command never began.
@@ -161,8 +176,12 @@ def _run_in_fork(connection: socket, pid: int) -> int | None:
     return status
 
 
-def _forward_signals(fork_pid: int) -> None:
-    """Forward Ctrl-C and Ctrl-Z to the fork, unless our parent made us ignore them."""
+def _forward_signals(fork_pid: int) -> list[int]:
+    """Forward Ctrl-C and Ctrl-Z to the fork, unless our parent made us ignore them.
+
+    Return a list that grows with each Ctrl-C, which the fork misses if it is just giving the command back.
+    """
+    interrupts: list[int] = []
 
     def forward(number: int) -> None:
         try:
@@ -171,6 +190,7 @@ def _forward_signals(fork_pid: int) -> None:
             pass
 
     def interrupt(*_: object) -> None:
+        interrupts.append(signal.SIGINT)
         forward(signal.SIGINT)
 
     def stop(*_: object) -> None:
@@ -184,3 +204,4 @@ def _forward_signals(fork_pid: int) -> None:
         signal.signal(signal.SIGINT, interrupt)
     if signal.getsignal(signal.SIGTSTP) == signal.SIG_DFL:
         signal.signal(signal.SIGTSTP, stop)
+    return interrupts

@@ -45,6 +45,7 @@ from swarmtui.interpreter.grammar import Parsed
 from swarmtui.interpreter.help_text import group_help
 from swarmtui.interpreter.output_fields import output_fields
 from swarmtui.interpreter.terminal import Terminal, shell_terminal
+from swarmtui.util import tentative
 from swarmtui.util.exception_groups import primary_error
 lazy from swarmtui.cli.follow_ups import run_follow_up
 lazy from swarmtui.commands.docker_swarm.dispatch import run_on_docker
@@ -221,6 +222,7 @@ def _report_unexpected(error: Exception, terminal: Terminal) -> int:
 
 def _read_standard_input(limit: int) -> bytes:
     """Read standard input. The caller must cache the result, since a command may read its project several times."""
+    tentative.require_own_process()  # the data could not be read a second time
     return sys.stdin.buffer.read(limit)
 
 

@@ -1,6 +1,6 @@
 """The `swarmtui` entry point, which keeps startup and exit fast.
 
-If a cluster is running, its warm process runs the commands marked `brief` (`handover`). Otherwise garbage collection is
+If a cluster is running, its warm process runs most short commands (`handover`). Otherwise garbage collection is
 switched off during the imports and at exit, which saves a fifth of the time that `swarmtui ps` takes. `up`
 starts its host before the imports (`commands.machine.early_host`).
 """
@@ -21,7 +21,8 @@ lazy from swarmtui.interpreter.streams import open_missing_streams
 
 COMPLETE = "__complete"  # the hidden command that shells run on Tab (`commands.verbs.completion`)
 # A warm process would decline these commands, so they skip the handover.
-LONG_RUNNING = ("up", "down", "console", "run", "exec", "attach", "watch", "docker")
+LONG_RUNNING = ("console", "run", "exec", "attach", "watch", "docker")
+DETACHING_OPTIONS = ("-d", "--detach", "--wait")  # of `up`
 DOCKER_OPTIONS = ("--docker", "--write")
 
 
@@ -30,8 +31,9 @@ def main() -> int:
         print(f"swarmtui: {USE_WSL}", file=sys.stderr)
         return 1
     argv = sys.argv[1:]
-    if IS_LINUX and argv and argv[0] not in (*LONG_RUNNING, *DOCKER_OPTIONS):
-        status = run_in_warm_process(argv)
+    if IS_LINUX and _may_run_warm(argv):
+        # An `up` whose own cluster is not running would only lose time in another cluster's warm process.
+        status = run_in_warm_process(argv, only_own=_looks_like_up(argv))
         if status is not None:
             os._exit(status)  # skips the interpreter's cleanup
     gc.disable()  # enabled again after the imports
@@ -43,6 +45,18 @@ def main() -> int:
     open_missing_streams()  # before the socket to the host is opened
     with early_host():
         return _run_command_line()
+
+
+def _may_run_warm(argv: list[str]) -> bool:
+    """Guess without parsing whether a warm process would run the command. `warm_rules` decides."""
+    if not argv or argv[0] in (*LONG_RUNNING, *DOCKER_OPTIONS):
+        return False
+    return not _looks_like_up(argv) or any(option in argv for option in DETACHING_OPTIONS)
+
+
+def _looks_like_up(argv: list[str]) -> bool:
+    has_global_options = argv[0].startswith("-")
+    return argv[0] == "up" or (has_global_options and "up" in argv)
 
 
 def _run_command_line() -> int:

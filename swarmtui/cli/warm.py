@@ -9,6 +9,7 @@ import os
 import select
 import signal
 import socket
+from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple
 
@@ -22,13 +23,24 @@ from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.encoding.codec import converter
 from swarmtui.objects.manifest import Manifest
 from swarmtui.util.descriptors import nonblocking_pipe
-from swarmtui.util.local_sockets import is_peer_same_user
+from swarmtui.util.imports import without_garbage_collection
+from swarmtui.util.local_sockets import STARTING, installed_code_hash, is_peer_same_user
 from swarmtui.wire import codec
 from swarmtui.wire.certificates import NotCertified, preload_credentials
+
+# What `up` and `down` import only when they run.
+PRELOADED = (
+    "swarmtui.commands.local.up.bring_up",
+    "swarmtui.commands.local.up.apply",
+    "swarmtui.commands.local.down.bring_down",
+)
+CHECK_INTERVAL_S = 0.01  # during the preloading; it must be well below `handover.RESPONSE_TIMEOUT_S`
 
 
 def preload_for_forks(directory: Path) -> None:
     """Import and set up what commands need, so that each fork inherits it. `directory` is the cluster's."""
+    for name in PRELOADED:
+        import_module(name)
     for _ in REGISTRY.values():
         pass  # the registry imports each command's module on first access
     converter.get_structure_hook(Manifest)
@@ -46,10 +58,18 @@ class Fork(NamedTuple):
     channel: socket.socket
 
 
-class Server:
-    """The warm process's main loop, which ends when the pipe `parent` closes. `code_id` identifies the loaded code."""
+class _ParentExited(BaseException):
+    """Ends the preloading. No library that is being imported catches a BaseException."""
 
-    def __init__(self, listener: socket.socket, parent: int, code_id: str) -> None:
+
+class Server:
+    """The warm process's main loop, which ends when the pipe `parent` closes.
+
+    `code_id` identifies the loaded code, and `directory` is the cluster's.
+    """
+
+    def __init__(self, listener: socket.socket, parent: int, code_id: str, directory: Path) -> None:
+        self._directory = directory
         self._listener = listener
         self._parent = parent
         self._code_id = code_id
@@ -61,8 +81,47 @@ class Server:
         """Serve commands until the parent exits or none arrives for `idle_s`. Then wait for the running commands."""
         signal.set_wakeup_fd(self._signal_writer, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda number, frame: None)  # only a handled signal is written to the wakeup pipe
-        if first_client is not None:
+        if first_client is not None:  # its fork imports only what this command needs, which is quicker than waiting
             self._dispatch(first_client)
+        try:
+            with contextlib.suppress(_ParentExited):
+                for client in self._preload():
+                    self._dispatch(client)
+                self._accept_clients(idle_s)
+        finally:
+            self._listener.close()
+            if self._spare is not None:
+                os.kill(self._spare.pid, signal.SIGKILL)
+            while self._forks or self._spare is not None:
+                self._wait_readable()
+
+    def _preload(self) -> list[socket.socket]:
+        """Run `preload_for_forks`, and return the clients that have connected meanwhile and were told to wait."""
+        clients = []
+
+        def check(*_: object) -> None:
+            ready = self._wait_readable(self._listener.fileno(), self._parent, limit_s=0)
+            if self._parent in ready:
+                raise _ParentExited
+            if self._listener.fileno() in ready:
+                with contextlib.suppress(OSError):
+                    clients.append(self._listener.accept()[0])
+                    clients[-1].send(STARTING)
+            signal.setitimer(signal.ITIMER_REAL, CHECK_INTERVAL_S)
+
+        signal.signal(signal.SIGALRM, check)
+        try:
+            check()
+            with without_garbage_collection():
+                preload_for_forks(self._directory)
+        finally:
+            signal.signal(signal.SIGALRM, lambda number, frame: None)
+            signal.setitimer(signal.ITIMER_REAL, 0)
+        if installed_code_hash() != self._code_id:
+            raise ImportError("the package was replaced during the imports")
+        return clients
+
+    def _accept_clients(self, idle_s: float | None) -> None:
         while True:
             if self._spare is None and not self._forks:
                 with contextlib.suppress(OSError):  # out of processes
@@ -70,14 +129,9 @@ class Server:
             limit_s = None if self._forks else idle_s
             ready = self._wait_readable(self._listener.fileno(), self._parent, limit_s=limit_s)
             if self._parent in ready or not ready:
-                break
+                return
             if self._listener.fileno() in ready:
                 self._dispatch(self._listener.accept()[0])
-        self._listener.close()
-        if self._spare is not None:
-            os.kill(self._spare.pid, signal.SIGKILL)
-        while self._forks or self._spare is not None:
-            self._wait_readable()
 
     def _wait_readable(self, *descriptors: int, limit_s: float | None = None) -> set[int]:
         """Return the descriptors that become readable. Also reap exited forks, and kill those whose client has gone."""

@@ -9,6 +9,7 @@ import shutil
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import IO, Any
 
 import attrs
@@ -31,6 +32,7 @@ from swarmtui.commands.framework.place import DUMB_TERMINALS
 from swarmtui.interpreter.formats import Format, Style, listing_lines, render_template, to_json
 from swarmtui.interpreter.output_fields import FAILURES_FIELD, NO_FIELDS, OutputFields, field_names
 from swarmtui.interpreter.progress import LiveProgress, PlainProgress
+from swarmtui.util import tentative
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.screen_text import one_line, sanitize_for_terminal
 
@@ -78,6 +80,9 @@ class Terminal:
             fields.check(self.form.parts)
 
     def show(self, item: Item) -> None:
+        tentative.show_once_committed(partial(self._show_now, item))
+
+    def _show_now(self, item: Item) -> None:
         try:
             self._show(item)
         except BrokenPipeError:
@@ -120,7 +125,7 @@ class Terminal:
 
     def fail(self, text: str) -> None:
         """Print an error message. Lines after the first are indented."""
-        self._live.close()
+        self.close()
         if text:
             self._write_failure([line for line in text.split("\n") if line.strip()])
 
@@ -156,6 +161,7 @@ class Terminal:
             self.show(Document(value))
 
     def close(self) -> None:
+        tentative.commit()
         self._live.close()
 
     def _write_line(self, line: Line) -> None:

@@ -13,6 +13,8 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from pathlib import Path
 
+from swarmtui.util import tentative
+
 BYTES_MAX = 16 * 1024 * 1024
 WRITER_TIMEOUT_S = 1.0  # time to wait for a writer to open a pipe
 PIPE_TIMEOUT_S = 5.0  # time to wait for the writer to close it
@@ -80,8 +82,11 @@ def read_user_file(path: Path) -> bytes:
     """Read a regular file or a pipe. Raises OSError for a device, for too much data, or on a timeout."""
     if "\0" in str(path):
         raise OSError(errno.EINVAL, "its name contains a NUL character", str(path))
+    is_pipe = path.is_fifo()
+    if is_pipe or DESCRIPTOR_PATH.fullmatch(str(path)):
+        tentative.require_own_process()  # the data could not be read a second time
     pipes = _command_pipes.get()
-    if pipes is not None and path.is_fifo():
+    if pipes is not None and is_pipe:
         return pipes.read(path)
     return _read_file(path)
 

@@ -67,9 +67,10 @@ def main(role: str, words: list[str]) -> int:
         from swarmtui.util.local_sockets import installed_code_hash, listen_at, warm_socket_path
 
         warm_fork.run_parsed = run_fake_command
-        warm.preload_for_forks(Path(os.devnull))
         listener = warm.socket.socket(fileno=listen_at(warm_socket_path("c", 1)))
-        warm.Server(listener, 0, installed_code_hash()).serve(None, float(words[0]) if words else None)
+        warm.Server(listener, 0, installed_code_hash(), Path(os.devnull)).serve(
+            None, float(words[0]) if words else None
+        )
         return 0
     if role == "alone":
         reopen_outputs()  # as `cli.main` does

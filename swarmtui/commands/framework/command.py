@@ -204,7 +204,7 @@ class Command(Struct, frozen=True, kw_only=True):
 
     `undo` tells the user how to revert the command. `interrupted` is printed after Ctrl-C if the work continues in the
     cluster. `effect` predicts the loss of the quorum or of a service's last replica. `brief` marks a command that only
-    reads or makes one write; the warm process (`cli.warm`) may run it unless it follows a stream. With --docker,
+    reads or makes one write; the warm process (`cli.warm_rules`) may run it unless it follows a stream. With --docker,
     `on_docker` runs instead of `run`; a command without `on_docker` is refused.
     """
 

@@ -18,6 +18,7 @@ from swarmtui.datadir.layout import Layout, locate
 from swarmtui.datadir.markers.exited import clear_exited_marker
 from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.program import command as program_command
+from swarmtui.util import tentative
 
 START_LIMIT_S = 20.0
 RENAMED_HOST_TIMEOUT_S = 60.0  # longer than most tasks take to stop
@@ -62,6 +63,7 @@ async def _ensure_host(layout: Layout, command: Callable[[Path], Sequence[str]],
                     process.wait()
                 return info
             if process is None:
+                tentative.require_own_process()  # the host would inherit the warm process's cgroup
                 _fail_if_disk_is_full(directory)
                 clear_exited_marker(directory)
                 process = _spawn_host(layout, command)

@@ -5,7 +5,6 @@ command and exits after IDLE_S without a command. In a larger cluster it starts 
 """
 
 import contextlib
-import gc
 import importlib
 import os
 import socket
@@ -15,6 +14,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from swarmtui.host.forking.forks import close_files, reset_signals, set_title
+from swarmtui.util.imports import without_garbage_collection
 from swarmtui.util.local_sockets import STARTING, installed_code_hash, listen_at, remove
 
 WARM_PROGRAM = "swarmtui.cli.warm"
@@ -114,12 +114,10 @@ class CommandSocket:
                 *(open_socket.fileno() for open_socket in (self._listener, first_client) if open_socket is not None)
             )
             if installed_code_hash() == self._code_hash:  # otherwise the package was replaced on disk
-                warm = importlib.import_module(WARM_PROGRAM)
-                warm.preload_for_forks(self._directory)
-                gc.freeze()  # keeps the existing objects' pages shared with later forks
-                if installed_code_hash() == self._code_hash:  # the package may have been replaced during the imports
-                    warm.Server(self._listener, 0, self._code_hash).serve(first_client, idle_s)
-                    status = 0
+                with without_garbage_collection():
+                    warm = importlib.import_module(WARM_PROGRAM)
+                warm.Server(self._listener, 0, self._code_hash, self._directory).serve(first_client, idle_s)
+                status = 0
         except BaseException:
             traceback.print_exc()
         finally:

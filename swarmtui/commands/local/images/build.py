@@ -40,6 +40,7 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.build_flags import BUILDX_EXTRAS, CONTEXT_FLAG, BuildFlag
+from swarmtui.util import tentative
 from swarmtui.util.threads import run_in_thread
 
 BUILDKIT_VARIABLE = "DOCKER_BUILDKIT"
@@ -100,6 +101,7 @@ async def with_built_images(
             images |= dict.fromkeys(to_ask, "")
         for name, build in builds.items():
             if not images[name]:
+                tentative.require_own_process()  # a build may need the terminal, and must end with the command
                 context.out.show(message_type(f"building {name}"))
                 images[name] = await build_and_record(context, name, build, directory, flags, await digest_inputs(name))
             users = (

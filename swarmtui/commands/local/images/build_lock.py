@@ -14,6 +14,7 @@ import trio
 from swarmtui.commands.framework.output import Note, Output
 from swarmtui.datadir.built_images import make_lock_file
 from swarmtui.datadir.volume_lock import try_lock
+from swarmtui.util import tentative
 
 RETRY_S = 0.1
 SILENT_ATTEMPTS = 10  # a command that only looks the images up is done by then
@@ -31,6 +32,7 @@ async def building(out: Output, images: Iterable[str], kept_locks: ExitStack | N
                         locks.push(lock.pop_all())
                         break
                 if attempt == SILENT_ATTEMPTS:
+                    tentative.require_own_process()  # or the note would be held back
                     out.show(Note(f"waiting for another command that builds {image}"))
                 await trio.sleep(RETRY_S)
         yield

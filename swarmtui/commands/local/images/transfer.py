@@ -16,6 +16,7 @@ from swarmtui.commands.machine.docker_logins import with_variable_logins
 from swarmtui.datadir.built_images import other_builder
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import default_image
+from swarmtui.util import tentative
 
 
 def service_images(file: ClusterFile) -> set[str]:
@@ -81,6 +82,7 @@ async def run_docker_per_image(
     shell = context.place.environment
 
     async def run(image: str) -> None:
+        tentative.require_own_process()  # a credential helper may need the terminal
         flags = ["--platform", platforms[image]] if platforms.get(image) else []
         command = (*docker_argv_for_shell(shell), verb, *flags, "--", image)
         stdout = subprocess.DEVNULL if quiet else ERROR_OUTPUT

@@ -23,13 +23,14 @@ from swarmtui.commands.local.ports.moved.option import choosing_ports
 from swarmtui.commands.local.up.create import Deployment, prepare_cluster, provide_project_images
 from swarmtui.commands.local.up.facts import DataSurvey, read_up_facts
 from swarmtui.commands.local.up.file_options import with_up_options
-from swarmtui.commands.local.up.plan import UpPlan, plan_up
+from swarmtui.commands.local.up.plan import DirectoryState, UpPlan, plan_up
 from swarmtui.commands.workspace.loading.file_choice import load_with_chosen_files
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
 from swarmtui.commands.workspace.loading.shell import describe_overridden_variables, save_first_shell
 from swarmtui.commands.workspace.selection.files import NO_PROJECT
 from swarmtui.commands.workspace.selection.project import explicit_selector
 from swarmtui.engine.one_writer import warning_texts
+from swarmtui.util import tentative
 from swarmtui.wire import codec
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 lazy from swarmtui.commands.framework.machine_api import Machine
@@ -52,6 +53,8 @@ async def bring_up(context: Context, options: UpOptions) -> OpenConsole | None:
     if options.wait and project.is_packaged and not explicit_selector(context.place):
         advice = "run it in the project's directory, or start the demo with: swarmtui up -d"
         raise CommandFailed(f"{NO_PROJECT}, so --wait has nothing to judge", advice=advice)
+    if not (project.cluster_exists and context.machine.is_running(project.directory)):
+        tentative.require_own_process()
     deployment, plan = await prepare(context, options, project)
     if options.in_foreground:
         await _up_in_foreground(context, deployment, plan)
@@ -104,6 +107,8 @@ async def _decide(context: Context, options: UpOptions, project: LoadedProject) 
     plan = plan_up(facts, options)
     if isinstance(plan, CommandRefusal):
         raise plan.error
+    if facts.data.state is not DirectoryState.RUNNING or plan.may_upgrade:
+        tentative.require_own_process()
     return survey, plan
 
 
@@ -176,6 +181,7 @@ async def _start_or_upgrade_host(context: Context, deployment: Deployment, plan:
     else:
         save_first_shell(context.place, context.machine, deployment.project)
         await start_host(context.machine, directory, timeout_s)
+    tentative.commit()
     context.interrupted = STILL_RUNNING
     if plan.may_upgrade:
         await upgrade_if_older(context, directory, deployment.manifest.name, timeout_s)

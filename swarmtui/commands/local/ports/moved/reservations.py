@@ -31,6 +31,7 @@ from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.specs import PORT_MAX
 from swarmtui.platforms.free_ports import NoFreePort, draw_port, is_free
 from swarmtui.platforms.ports import bind_error, is_unclaimed, try_lock_port
+from swarmtui.util import tentative
 from swarmtui.util.descriptors import connection_budget
 
 LOCK_NAME = "ports.lock"
@@ -80,6 +81,7 @@ class Reservations:
         """Wait until no other command chooses ports for this directory, or each would start it with its own."""
         byte_after_ports = PORT_MAX + 1 + zlib.crc32(os.fsencode(base))
         if not await self.reserve_when_free(byte_after_ports, time.monotonic() + SILENT_WAIT_S):
+            tentative.require_own_process()  # or the note would be held back
             out.show(Note("waiting for another command that starts this project"))
             await self.reserve_when_free(byte_after_ports, math.inf)
 
