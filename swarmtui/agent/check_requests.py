@@ -1,5 +1,7 @@
 """Passes requests for a health check to a task's own check loop, so that two probes never overlap."""
 
+import math
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -14,6 +16,7 @@ class ProbeResult:
     """What one probe has found, for all who asked before it began. `failure` is "" if it has passed."""
 
     failure: str = NOT_CHECKED
+    began_at: float = -math.inf  # in real time, since a node's own clock may be slowed down
     is_final: trio.Event = attrs.Factory(trio.Event)
 
 
@@ -23,10 +26,16 @@ class CheckRequests:
     def __init__(self) -> None:
         self._is_open = False
         self._is_requested = trio.Event()
+        self._latest_result = ProbeResult()
         self._next_result = ProbeResult()
 
-    async def ask(self) -> str:
-        """Return the failure of a probe that begins after this call, or "" if it passes."""
+    async def ask(self, max_age_s: float) -> str:
+        """Return "" if a probe passes that began at most `max_age_s` ago, or else the failure of a new one."""
+        latest = self._latest_result
+        if self._is_open and time.monotonic() - latest.began_at < max_age_s:
+            await latest.is_final.wait()
+            if not latest.failure:
+                return ""
         if not self._is_open:
             return NOT_CHECKED
         result = self._next_result
@@ -51,6 +60,8 @@ class CheckRequests:
     def answering(self) -> Iterator[ProbeResult]:
         """Answer the requests so far with the result that the block fills in. Later ones wait for the next probe."""
         result = self._next_result
+        result.began_at = time.monotonic()
+        self._latest_result = result
         self._next_result = ProbeResult()
         self._is_requested = trio.Event()
         try:

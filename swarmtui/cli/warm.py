@@ -32,7 +32,17 @@ from swarmtui.wire.certificates import NotCertified, preload_credentials
 PRELOADED = (
     "swarmtui.commands.local.up.bring_up",
     "swarmtui.commands.local.up.apply",
+    "swarmtui.commands.local.up.compose_data",
+    "swarmtui.commands.local.up.engine_facts",
+    "swarmtui.commands.local.up.set_aside_containers",
+    "swarmtui.commands.local.up.taken_names",
     "swarmtui.commands.local.down.bring_down",
+    "swarmtui.commands.local.edits.scan",
+    "swarmtui.commands.local.images.early_pulls",
+    "swarmtui.commands.local.images.provide",
+    "swarmtui.commands.local.ports.shared_networks",
+    "swarmtui.commands.machine.force_down",
+    "ruamel.yaml",
 )
 CHECK_INTERVAL_S = 0.01  # during the preloading; it must be well below `handover.RESPONSE_TIMEOUT_S`
 

@@ -63,7 +63,7 @@ async def find_compose_mounts(
     if not manifest.uses_compose_volumes or not is_compose_container(spec):
         return []
     listed = await engine.list_containers({COMPOSE_PROJECT: manifest.compose_project, COMPOSE_SERVICE: service})
-    containers = sorted(filter(_is_composes_replica, listed), key=_replica_number)
+    containers = sorted(filter(is_composes_replica, listed), key=_replica_number)
     if not containers:
         return []
     # A new image may be pulled only when its task starts. Until then the old one shows the `VOLUME` paths.
@@ -76,7 +76,7 @@ async def find_compose_mounts(
     return decide_handovers(service, spec, image, containers, used)
 
 
-def _is_composes_replica(container: Json) -> bool:
+def is_composes_replica(container: Json) -> bool:
     labels = container["Labels"]
     is_composes = CLUSTER not in labels and not COMPOSE_HASHES.isdisjoint(labels)
     return is_composes and labels.get(COMPOSE_ONE_OFF) != "True"

@@ -36,6 +36,7 @@ from swarmtui.agent.task.executor import Exit, OnProgress, StepFailed, TaskActio
 from swarmtui.agent.task.mounted_sources import read_sources, write_mounted
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.datadir.layout import NodeLayout
+from swarmtui.datadir.markers.kept_containers import keeps_containers
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.engine.signal_numbers import signal_number
@@ -432,8 +433,10 @@ class ContainerWorkload:
         with trio.move_on_after(REMOVE_LIMIT_S), contextlib.suppress(EngineAway, EngineRefused):
             container = self._reused.id if self._reused else self._id
             if container:
+                # `down` is about to remove it, so renaming it would only take time.
+                gives_up_name = self._is_stop_requested and keeps_containers(self._env.state_directory)
                 await self._stopped_containers.keep_or_remove(
-                    self._engine, self._plan, container, may_keep=may_keep, gives_up_name=self._is_stop_requested
+                    self._engine, self._plan, container, may_keep=may_keep, gives_up_name=gives_up_name
                 )
 
     # ---- stopping and signals ----

@@ -26,12 +26,12 @@ NO_ANSWER = "its health check gets no answer"
 RECHECK_S = 5.0  # how long `up` and `start` wait for the check of an unhealthy task
 
 
-async def check_task(connections: NodeConnections, task: Task) -> str:
-    """Return why the task's check does not pass now, or ""."""
+async def check_task(connections: NodeConnections, task: Task, max_age_s: float = 0.0) -> str:
+    """Return why the task's check does not pass now, or "". A pass that is at most `max_age_s` old counts."""
     failure = "its node gave no answer"
     try:
         # Unlike a plain call, a stream may take as long as the check, and ends if the node stops responding.
-        async for answer in connections.stream(task.node_id, CheckTask(task.id)):
+        async for answer in connections.stream(task.node_id, CheckTask(task.id, max_age_s)):
             assert isinstance(answer, Done)
             failure = answer.refused
     except (TryAgain, Unknown) as error:
@@ -62,6 +62,7 @@ async def recheck_unhealthy(connections: NodeConnections, tasks: Iterable[Task])
 class _Check:
     """The state of one task's check. The times are on trio's clock."""
 
+    counts_from: float = math.inf  # a periodic check that began after this need not be repeated
     scope: trio.CancelScope = attrs.Factory(trio.CancelScope)
     failure: str | None = None  # the latest result: "" for a pass, and None before the first
     ended_at: float = 0.0
@@ -108,8 +109,8 @@ class RepeatedChecks:
     def has_first_turns_left(self) -> bool:
         return bool(self._first_ids)
 
-    def follow(self, tasks: Iterable[Task]) -> None:
-        """From now on, check exactly these tasks."""
+    def follow(self, tasks: Iterable[Task], counts_from: float) -> None:
+        """From now on, check exactly these tasks. A pass counts if its check began after `counts_from`."""
         self._tasks = {task.id: task for task in tasks}
         if self._first_ids is None:
             self._first_ids = set(self._tasks)
@@ -118,7 +119,7 @@ class RepeatedChecks:
             self._checks.pop(task_id).scope.cancel()
         for task in self._tasks.values():
             if task.id not in self._checks:
-                self._checks[task.id] = _Check()
+                self._checks[task.id] = _Check(counts_from)
                 self._nursery.start_soon(self._check_until_passed, task, self._checks[task.id])
 
     def renew_old_passes(self) -> None:
@@ -163,7 +164,9 @@ class RepeatedChecks:
                 self._first_ids.remove(task.id)
                 self.first_turn_at = min(self.first_turn_at, check.running_since)
                 self.last_turn_at = check.running_since
-            check.failure = await check_task(self._connections, task)
+            max_age_s = max(0.0, trio.current_time() - check.counts_from)
+            check.counts_from = math.inf  # a repetition must run
+            check.failure = await check_task(self._connections, task, max_age_s)
             check.running_since = math.inf
             check.ended_at = trio.current_time()
             has_ended.set()

@@ -52,6 +52,7 @@ class WorkingRequest(Struct, frozen=True, kw_only=True):
     needs_tasks: bool = False  # whether it is a failure if there is no service, or a named one is scaled to 0
     # For `up`, the tasks that ran before it. The others have today's code, and have just passed their checks.
     earlier_task_ids: Collection[str] | None = None
+    has_written: bool = False  # whether the caller has changed a service since it began
     find_unapplied: Callable[[], Awaitable[str]] | None = None  # says what the files have that the cluster lacks
 
     def may_have_old_code(self, task: Task) -> bool:
@@ -285,7 +286,8 @@ class _Wait:
         is_first_round = not self._has_reloaded
         if self._awaits_reloaders(poll):
             await self._wait_for_reloaders(poll)
-        self._checks.follow(filter(self._needs_check, tasks_to_check(poll.awaited)))
+        tasks = filter(self._needs_check, tasks_to_check(poll.awaited))
+        self._checks.follow(tasks, self._unchanged_since() if is_first_round else math.inf)
         await self._look_for_unapplied(poll)
         if any(finding.reason and not finding.lacks_only_checks for finding in self._findings):
             self._checks.renew_old_passes()
@@ -295,6 +297,12 @@ class _Wait:
         else:
             await trio.sleep(POLL_INTERVAL_S)
         self._has_reloaded = True
+
+    def _unchanged_since(self) -> float:
+        """Return the time after which a periodic check says as much as one that we ask for."""
+        if self._request.has_written or self._reloaded_at is None:
+            return math.inf
+        return max(self._request.began_at, self._reloaded_at)
 
     async def _look_for_unapplied(self, poll: HealthPoll) -> None:
         """Look once, but not while `up` or `watch` is still applying something."""

@@ -142,6 +142,7 @@ async def apply_and_wait(
                     ends_at=timeout.deadline,
                     allows_slow_starts=deployment.options.allows_slow_starts,
                     earlier_task_ids=health.earlier_task_ids if file is not None else None,
+                    has_written=has_written,
                 )
                 timeout.deadline = math.inf  # the verdict keeps the limit itself
                 outcome = await with_verdict(context, outcome, request)

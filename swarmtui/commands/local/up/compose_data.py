@@ -9,7 +9,8 @@ from swarmtui.commands.cluster.resources.declared_volumes import ask_engine
 from swarmtui.commands.framework.place import Place
 from swarmtui.commands.workspace.loading.loaded_project import LoadedProject
 from swarmtui.engine.api import Engine
-from swarmtui.engine.compose_mounts import ComposeMount, Handover, find_compose_mounts
+from swarmtui.engine.compose_mounts import ComposeMount, Handover, find_compose_mounts, is_composes_replica
+from swarmtui.engine.labels import COMPOSE_PROJECT, COMPOSE_SERVICE
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec, replicas_of
 
@@ -32,8 +33,11 @@ async def read_compose_data(
     async def ask(engine: Engine) -> ComposeData:
         taken = []
         problems = []
+        containers = await engine.list_containers({COMPOSE_PROJECT: manifest.compose_project})
+        replicas = filter(is_composes_replica, containers)
+        composes_services = {container["Labels"].get(COMPOSE_SERVICE) for container in replicas}
         for name, spec in project.services.items():
-            if name in renewed:
+            if name in renewed or name not in composes_services:  # this saves a request for each service
                 continue
             for mount in await find_compose_mounts(engine, name, spec.task_template, manifest, project.directory):
                 if mount.slot > _slot_count(spec):
