@@ -22,6 +22,8 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.encoding.codec import converter
 from swarmtui.objects.manifest import Manifest
+from swarmtui.parsing.located import SourceFile
+from swarmtui.parsing.yaml import read_yaml
 from swarmtui.util.descriptors import nonblocking_pipe
 from swarmtui.util.imports import without_garbage_collection
 from swarmtui.util.local_sockets import STARTING, installed_code_hash, is_peer_same_user
@@ -42,7 +44,6 @@ PRELOADED = (
     "swarmtui.commands.local.images.provide",
     "swarmtui.commands.local.ports.shared_networks",
     "swarmtui.commands.machine.force_down",
-    "ruamel.yaml",
 )
 CHECK_INTERVAL_S = 0.01  # during the preloading; it must be well below `handover.RESPONSE_TIMEOUT_S`
 
@@ -55,7 +56,9 @@ def preload_for_forks(directory: Path) -> None:
         pass  # the registry imports each command's module on first access
     converter.get_structure_hook(Manifest)
     codec.prepare()  # The imports above registered more classes.
-    parse(["status"])  # only for what parsing imports and caches on its first use
+    # These two calls are only for what they import and cache on their first use.
+    parse(["status"])
+    read_yaml("services: {web: {scale: 1}}", SourceFile("compose.yaml"))
     layout = Layout(directory)
     with contextlib.suppress(OSError, NotCertified):  # each command will report the error itself
         preload_credentials(layout.certificate("admin"), layout.authority_certificate)

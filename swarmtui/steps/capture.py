@@ -7,6 +7,7 @@ from swarmtui.raft.candidate import Candidate
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.core import RaftCore
 from swarmtui.raft.effects import Effect, Narrate, Refused, RoleChanged
+from swarmtui.raft.leader import Leader
 from swarmtui.raft.log import Log
 from swarmtui.raft.notes import REFUSALS, Note
 from swarmtui.raft.reasons import Why
@@ -44,19 +45,22 @@ def state_of(
     """Return the core's state. The caller passes the parts that rarely change, so that it can reuse them."""
     log = core.log
     role = core.role
-    name = core.name
-    progress = core.progress
+    names = core.members.names
+    vote = core.ballot.vote
+    leader = role.leader
     votes: tuple[str, ...] = ()
-    if isinstance(role, Candidate):
-        granted = (name(id) for id, is_granted in role.votes.items() if is_granted)
-        votes = tuple(dict.fromkeys((name(core.node_id), *granted)))
-    elif role.leader == core.node_id:
+    progress: tuple[tuple[str, int, int], ...] = ()
+    if isinstance(role, Leader):
         votes = elected_by
+        progress = tuple([(names.get(id, id), peer.next, peer.match) for id, peer in role.progress.items()])
+    elif isinstance(role, Candidate):
+        granted = (core.name(id) for id, is_granted in role.votes.items() if is_granted)
+        votes = tuple(dict.fromkeys((core.name(core.node_id), *granted)))
     return NodeState(
-        role.kind.value,
+        str(role.kind),
         core.ballot.term,
-        name(core.ballot.vote),
-        name(role.leader),
+        names.get(vote, vote),
+        names.get(leader, leader),
         log.base + 1,
         log.last,
         log.durable,
@@ -65,7 +69,7 @@ def state_of(
         terms,
         members,
         votes,
-        tuple([(name(id), peer.next, peer.match) for id, peer in progress.items()]),
+        progress,
         core.snapshot.index if core.snapshot else 0,
     )
 

@@ -78,6 +78,7 @@ def main(role: str, words: list[str]) -> int:
         print(json.dumps(probe()))
         return 7
     handover.RESPONSE_TIMEOUT_S = float(os.environ.get("RESPONSE_TIMEOUT_S", DEFAULT_TIMEOUT_S))
+    handover.START_TIMEOUT_S = DEFAULT_TIMEOUT_S
     code = handover.run_in_warm_process(words)
     if code is not None:
         os._exit(code)  # as `cli.start` does

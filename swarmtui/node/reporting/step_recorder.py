@@ -9,15 +9,14 @@ A sender gives a serial number to each message that it records. That tells the r
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
-from typing import NamedTuple
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.node.reporting.refusals import in_real_time
 from swarmtui.raft import inputs
 from swarmtui.raft import messages as raft
 from swarmtui.raft.core import RaftCore
-from swarmtui.raft.effects import Effect, Narrate, RoleChanged, Send
+from swarmtui.raft.effects import Effect, Narrate, Refused, RoleChanged, Send
 from swarmtui.raft.entries import Entry
 from swarmtui.steps.capture import log_terms, members_of, message_of, reason_in, state_of
 from swarmtui.steps.step import STAMPS_PER_S, Cause, Message, NodeState, Power, Role, Step
@@ -51,23 +50,24 @@ Post = Callable[[raft.AnyMessage], float | None]
 """Queues a message. Returns the real seconds for which it is delayed, or None if it was dropped."""
 
 
-@attrs.define
-class _Input:
+class _Input(Struct):
     """An input whose effects have not been carried out yet. In the next drain, they begin at `first_effect`."""
 
     input: inputs.Input | None
     stamp: int
     first_effect: int = 0
-    state: NodeState | None = None  # set once the next input follows
+    # These are set once the next input follows.
+    end_of_effects: int | None = None
+    state: NodeState | None = None
 
 
-class _LastSent(NamedTuple):
+class _LastSent(Struct, frozen=True):
     content: tuple[int, ...] | None
     heartbeat: tuple[int, ...] | None  # the content of a heartbeat that would add nothing to it
     is_lost: bool
 
 
-class _Gap(NamedTuple):
+class _Gap(Struct, frozen=True):
     """The start of a time in which steps are only counted."""
 
     time: float
@@ -123,13 +123,14 @@ class StepRecorder:
 
     def feed(self, core_input: inputs.Input, now: float) -> None:
         core = self._core
+        first_effect = core.effect_count
         if self._inputs:
+            self._inputs[-1].end_of_effects = first_effect
             self._inputs[-1].state = self._capture_state()
         message = core_input.message if type(core_input) is inputs.Received else None
         if self._gap is not None and isinstance(message, _ELECTION_MESSAGES):
             self._end_gap()
             self._record_state()
-        first_effect = core.effect_count
         core.feed(core_input, now)
         if self._gap is not None and core.role is not self._gap.role:
             self._end_gap()
@@ -161,7 +162,8 @@ class StepRecorder:
             self.on_change()
 
     def _copy(self, message: raft.AnyMessage, delay_s: float | None = 0.0) -> Message:
-        copy = message_of(message, self._core.name(message.source), self._core.name(message.target))
+        name = self._core.name
+        copy = message_of(message, name(message.source), name(message.target))
         if type(message) is raft.VoteReply and message.why is not None:
             copy.why = str(in_real_time(message.why))
         copy.is_lost = delay_s is None
@@ -173,9 +175,8 @@ class StepRecorder:
         if self._gap is not None:
             self._continue_gap(self._gap)
             return
-        ends = [*(fed.first_effect for fed in self._inputs[1:]), len(effects)]
-        for fed, end in zip(self._inputs, ends, strict=False):
-            self._finish_input(fed, effects[fed.first_effect : end])
+        for fed in self._inputs:
+            self._finish_input(fed, effects[fed.first_effect : fed.end_of_effects])
         self._inputs.clear()
         self._sent.clear()
         if self._allowance < 0:
@@ -183,21 +184,26 @@ class StepRecorder:
 
     def _finish_input(self, fed: _Input, effects: Sequence[Effect]) -> None:
         sent = []
+        explaining: list[Effect] = []
         for effect in effects:
             if type(effect) is Send:
                 if copy := self._sent.get(id(effect.message)):
                     sent.append(copy)
             elif type(effect) is RoleChanged:
                 self._elected_by = effect.votes
+                explaining.append(effect)
             elif type(effect) is Narrate:
                 self.discarded.extend(effect.entries)
+                explaining.append(effect)
+            elif type(effect) is Refused:
+                explaining.append(effect)
         before = self._state
         state = fed.state or self._capture_state()
         if state.role == Role.LEADER:  # it may have been captured before the votes were known
             state.votes = self._elected_by
         self._state = state
         message = fed.input.message if type(fed.input) is inputs.Received else None
-        why = reason_in(effects)
+        why = reason_in(explaining) if explaining else None
         if not (sent or why or state != before or (message is not None and message.serial)):
             return
         step = Step(self._name, fed.stamp, _cause(fed.input, state), state=state, sent=tuple(sent))
@@ -243,15 +249,14 @@ class StepRecorder:
 
 def _content(message: raft.AnyMessage) -> tuple[int, ...] | None:
     """Return what a message says, or None for a kind that is never a mere repetition."""
-    match message:
-        case raft.Append():
-            return message.term, message.previous_index, len(message.entries), message.commit
-        case raft.AppendReply(accepted=True):
-            return message.term, message.match
-        case raft.SnapshotChunk():
-            return message.term, -message.mark.index
-        case raft.SnapshotReply(installed=False):
-            return message.term, -message.index
+    if type(message) is raft.Append:
+        return message.term, message.previous_index, len(message.entries), message.commit
+    if type(message) is raft.AppendReply and message.accepted:
+        return message.term, message.match
+    if type(message) is raft.SnapshotChunk:
+        return message.term, -message.mark.index
+    if type(message) is raft.SnapshotReply and not message.installed:
+        return message.term, -message.index
     return None
 
 
