@@ -6,6 +6,7 @@ Each mistake is searched for in the stage that must find it, without the stages 
 import argparse
 import itertools
 import os
+import shutil
 import statistics
 import subprocess
 import sys
@@ -19,6 +20,7 @@ from tests.lab.student.mistakes import HARMLESS, MISTAKES, edited_solution, fitt
 from tests.lab.student.programs import examine, search
 
 CLASS_RUNS = 3
+WHOLE_SOLUTION = Path(__file__).parents[1] / "lab/student/whole_solution.py"
 
 
 def summary(values: Sequence[float], digits: int) -> str:
@@ -99,12 +101,29 @@ def measure_class(count: int) -> None:
     print(f"lab test of {count} files: {wall_s:.1f} s, with {cpu_s:.1f} s of CPU time", flush=True)
 
 
+def measure_five_stages(count: int) -> None:
+    """Run the command itself on this many copies of the whole solution."""
+    seconds = []
+    with tempfile.TemporaryDirectory() as directory:
+        files = [shutil.copy(WHOLE_SOLUTION, Path(directory, f"student{number}.py")) for number in range(count)]
+        for _ in range(CLASS_RUNS):
+            began = time.monotonic()
+            subprocess.run([sys.executable, "-m", "swarmtui", "lab", "test", *files], capture_output=True, check=True)
+            seconds.append(time.monotonic() - began)
+    print(f"lab test of {count} right files with five stages: {statistics.median(seconds):.1f} s", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seeds", type=int, default=5)
     parser.add_argument("--files", type=int, nargs="+", metavar="COUNT", help="time only the tests of several files")
     parser.add_argument("--pairs", type=int, metavar="SEEDS", help="search only each mistake in each right solution")
+    parser.add_argument("--right", type=int, nargs="+", metavar="COUNT", help="time only copies of the whole solution")
     options = parser.parse_args()
+    if options.right:
+        for count in options.right:
+            measure_five_stages(count)
+        return
     if options.pairs:
         measure_pairs(range(1, options.seeds + 1), options.pairs)
         return

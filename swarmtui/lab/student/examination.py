@@ -44,10 +44,13 @@ class Examination:
         self._stages = stages[:count]
         self._names = tuple(names[: max(count, own_count)])
         self._finished: tuple[StageResult, ...] = ()
+        if request.only_stage is not None:
+            self._stages = stages[: request.only_stage + 1]
+            self._finished = tuple(StageResult(name, StageStatus.PASSED) for name in names[: request.only_stage])
         self._runs = 0  # of the current stage
 
     def verdict(self) -> Verdict:
-        for stage in self._stages:
+        for stage in self._stages[len(self._finished) :]:
             found = self.search(stage) if issubclass(self._program.raft, stage.base) else self._missing(stage)
             if isinstance(found, Outcome):
                 return self._shortened(stage, found)
