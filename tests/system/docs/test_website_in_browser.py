@@ -97,6 +97,13 @@ QUERIES = {
     "write my own raft": "guides/own-raft/",
     "grade homework": "how-do-i/#grade",
     "what's new": "how-do-i/#see-whats-new",
+    "add latency between two services": "how-do-i/#cut-or-delay",
+    "start a cluster from a python script": "how-do-i/#start-a-temporary",
+    "crash a worker during a test": "how-do-i/#crash",
+    "how does log compaction work": "internals/raft/#snapshots",
+    "show raft in a lecture without installing anything": "how-do-i/#show-raft",
+    "run in the background": "how-do-i/#keep-a-project",
+    "how do services find each other?": "how-do-i/#let-services",
 }
 # The words in tables whose letters lie on several lines.
 BROKEN_NAMES = """() => {
