@@ -12,12 +12,13 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
+import psutil
 import pytest
 
 from tests.cli.patient_start import MARKER_VARIABLE
 from tests.support.real_engine.container_engine import IMAGE
 from tests.support.waiting import PATIENCE_S, wait_for
-from tests.system.cluster.real_cluster import RealCluster, ended
+from tests.system.cluster.real_cluster import RealCluster, ended, is_alive
 
 pytestmark = [
     pytest.mark.slow,
@@ -90,7 +91,14 @@ def start(cluster: RealCluster, line: str) -> subprocess.Popen[str]:
     """Start a line of the shell, whose last command replaces the shell."""
     line = re.sub(r"(\w+=\w+) \$S", r"export \1; $S", line)
     streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-    return subprocess.Popen(["bash", "-c", line], cwd=cluster.directory, env=cluster.environment, text=True, **streams)
+    return subprocess.Popen(
+        ["bash", "-c", line],
+        cwd=cluster.directory,
+        env=cluster.environment,
+        text=True,
+        process_group=0,  # like a shell's job; SIGTSTP has no effect in an orphaned group, which ours may be
+        **streams,
+    )
 
 
 def play(cluster: RealCluster, case: Case) -> tuple[str, str]:
@@ -136,6 +144,26 @@ def test_down_also_ends_a_cluster_that_runs_in_the_foreground(tmp_path):
                 foreground.communicate(timeout=PATIENCE_S)
             finally:
                 foreground.kill()
+
+
+def test_a_down_that_is_suspended_until_the_cluster_has_stopped_finishes_when_it_is_resumed(tmp_path):
+    with project(tmp_path / "shop", has_warm_process=True) as cluster:
+        play(cluster, Case("$S up -d", 0, False, {"compose.yaml": FILE, "web.sh": STUBBORN_PROGRAM}))
+        host = psutil.Process(cluster.host_pid())
+        host_and_fork_server = [host, *host.children()]
+        with start(cluster, "$S down -v") as down:
+            try:
+                wait_for((cluster.directory / "stopping").exists, "the stop signal")
+                down.send_signal(signal.SIGTSTP)
+                wait_for(lambda: psutil.Process(down.pid).status() == psutil.STATUS_STOPPED, "the suspension")
+                (cluster.directory / "may-stop").touch()
+                wait_for(lambda: not any(map(is_alive, host_and_fork_server)), "the cluster's exit")
+                down.send_signal(signal.SIGCONT)
+                output, errors = down.communicate(timeout=PATIENCE_S)
+            finally:
+                down.kill()
+        assert down.returncode == 0, (output, errors)
+        assert not cluster.data.exists()
 
 
 def test_a_build_or_a_pull_runs_in_the_users_process_and_earlier_notes_are_printed_once(tmp_path, engine):
