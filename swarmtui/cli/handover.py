@@ -40,7 +40,7 @@ UNKNOWN = 3  # the exit code for an unknown outcome
 INTERRUPTED = 130
 FORWARDED_SIGNALS = (signal.SIGINT, signal.SIGTSTP)
 GO = b"!"
-NOT_BEGUN = b"?"  # the fork did not get our descriptors, or has given the command back (`util.tentative`)
+NOT_BEGUN = b"?"  # the fork did not get our descriptors, or has given the command back (`swarmtui.tentative`)
 
 
 def run_in_warm_process(argv: list[str], *, only_own: bool = False) -> int | None:

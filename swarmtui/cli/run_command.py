@@ -16,6 +16,7 @@ from typing import IO, TYPE_CHECKING
 import attrs
 import trio
 
+from swarmtui import tentative
 from swarmtui.client.discovery import CLUSTER_VARIABLE
 from swarmtui.commands.framework.command import Arguments, Command, Needs, Risk
 from swarmtui.commands.framework.context import Context
@@ -45,7 +46,6 @@ from swarmtui.interpreter.grammar import Parsed
 from swarmtui.interpreter.help_text import group_help
 from swarmtui.interpreter.output_fields import output_fields
 from swarmtui.interpreter.terminal import Terminal, shell_terminal
-from swarmtui.util import tentative
 from swarmtui.util.exception_groups import primary_error
 lazy from swarmtui.cli.follow_ups import run_follow_up
 lazy from swarmtui.commands.docker_swarm.dispatch import run_on_docker

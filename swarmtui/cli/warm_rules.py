@@ -21,7 +21,7 @@ class Caller(Struct, frozen=True, kw_only=True):
 
 class Choice(enum.Enum):
     RUN = enum.auto()
-    RUN_TENTATIVELY = enum.auto()  # see `util.tentative`
+    RUN_TENTATIVELY = enum.auto()  # see `swarmtui.tentative`
     DECLINE = enum.auto()
 
 

@@ -15,6 +15,7 @@ from typing import IO, Any
 import attrs
 from msgspec.structs import replace
 
+from swarmtui import tentative
 from swarmtui.commands.framework.advice import with_selection
 from swarmtui.commands.framework.errors import OutputLost, WrongUsage
 from swarmtui.commands.framework.output import (
@@ -32,7 +33,6 @@ from swarmtui.commands.framework.place import DUMB_TERMINALS
 from swarmtui.interpreter.formats import Format, Style, listing_lines, render_template, to_json
 from swarmtui.interpreter.output_fields import FAILURES_FIELD, NO_FIELDS, OutputFields, field_names
 from swarmtui.interpreter.progress import LiveProgress, PlainProgress
-from swarmtui.util import tentative
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.screen_text import one_line, sanitize_for_terminal
 

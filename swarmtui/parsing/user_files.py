@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from pathlib import Path
 
-from swarmtui.util import tentative
+from swarmtui import tentative
 
 BYTES_MAX = 16 * 1024 * 1024
 WRITER_TIMEOUT_S = 1.0  # time to wait for a writer to open a pipe

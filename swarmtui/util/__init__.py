@@ -7,6 +7,5 @@ prose                                    a list of names in a sentence
 out_of_memory                            the words for a program that ran out of memory
 window                                   the size of the terminal
 git                                      what Git knows about a directory
-tentative                                lets the warm process give a command back before its first change
 errors                                   the base class of expected errors
 """

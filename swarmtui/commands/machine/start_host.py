@@ -10,6 +10,7 @@ from pathlib import Path
 
 import trio
 
+from swarmtui import tentative
 from swarmtui.commands.machine.early_host import assign_early_host, release_early_host
 from swarmtui.datadir.files import PRIVATE_FILE, last_line
 from swarmtui.datadir.host_info import HostInfo, is_locked, is_same_directory, read_info, running_host, served_directory
@@ -18,7 +19,6 @@ from swarmtui.datadir.layout import Layout, locate
 from swarmtui.datadir.markers.exited import clear_exited_marker
 from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.program import command as program_command
-from swarmtui.util import tentative
 
 START_LIMIT_S = 20.0
 RENAMED_HOST_TIMEOUT_S = 60.0  # longer than most tasks take to stop

@@ -14,6 +14,7 @@ from typing import IO
 
 import attrs
 
+from swarmtui import tentative
 from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import BuildFailed, CommandFailed
 from swarmtui.commands.framework.output import Line, Note, Output
@@ -40,7 +41,6 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.build_flags import BUILDX_EXTRAS, CONTEXT_FLAG, BuildFlag
-from swarmtui.util import tentative
 from swarmtui.util.threads import run_in_thread
 
 BUILDKIT_VARIABLE = "DOCKER_BUILDKIT"

@@ -11,10 +11,10 @@ from contextlib import ExitStack, asynccontextmanager
 
 import trio
 
+from swarmtui import tentative
 from swarmtui.commands.framework.output import Note, Output
 from swarmtui.datadir.built_images import make_lock_file
 from swarmtui.datadir.volume_lock import try_lock
-from swarmtui.util import tentative
 
 RETRY_S = 0.1
 SILENT_ATTEMPTS = 10  # a command that only looks the images up is done by then

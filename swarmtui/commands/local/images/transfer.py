@@ -4,6 +4,7 @@ import subprocess
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
+from swarmtui import tentative
 from swarmtui.commands.framework.context import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
@@ -16,7 +17,6 @@ from swarmtui.commands.machine.docker_logins import with_variable_logins
 from swarmtui.datadir.built_images import other_builder
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import default_image
-from swarmtui.util import tentative
 
 
 def service_images(file: ClusterFile) -> set[str]:

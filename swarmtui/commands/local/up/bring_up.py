@@ -10,6 +10,7 @@ import attrs
 import trio
 from msgspec.structs import replace
 
+from swarmtui import tentative
 from swarmtui.commands.cluster.resources.files_in_project import describe_files_in_project
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.context import Context
@@ -30,7 +31,6 @@ from swarmtui.commands.workspace.loading.shell import describe_overridden_variab
 from swarmtui.commands.workspace.selection.files import NO_PROJECT
 from swarmtui.commands.workspace.selection.project import explicit_selector
 from swarmtui.engine.one_writer import warning_texts
-from swarmtui.util import tentative
 from swarmtui.wire import codec
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 lazy from swarmtui.commands.framework.machine_api import Machine

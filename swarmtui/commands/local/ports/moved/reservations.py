@@ -23,6 +23,7 @@ from typing import IO
 
 import trio
 
+from swarmtui import tentative
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, Output
 from swarmtui.datadir.markers.moved_ports import remembered_ports
@@ -31,7 +32,6 @@ from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.specs import PORT_MAX
 from swarmtui.platforms.free_ports import NoFreePort, draw_port, is_free
 from swarmtui.platforms.ports import bind_error, is_unclaimed, try_lock_port
-from swarmtui.util import tentative
 from swarmtui.util.descriptors import connection_budget
 
 LOCK_NAME = "ports.lock"
