@@ -4,6 +4,7 @@ It follows the tutorial on the real demo. That takes about a minute, and needs t
 """
 
 import asyncio
+import re
 
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.health.managers.quorum import QuorumHealth
@@ -14,6 +15,7 @@ from tests.system.docs.screen_image import screenshot
 
 TUTORIAL_SIZE = (80, 24)
 LABELLED_SIZE = (96, 32)  # large enough for every part that has a label
+GRANTED_VOTES = re.compile(r"RequestVote reply( ×\d)?: granted")  # one row may have several replies
 VOTES_UNDER_WAY_S = 0.25
 CHART_S = 10  # how long a state lasts before its picture, so that the chart shows it
 
@@ -44,7 +46,7 @@ async def save_votes_in_flight(console: Console, real: RealCluster) -> None:
     await console.until("slow motion", lambda _: "SLOW 20x" in screen_text(console.app))
     await press_write(console, "red")
     await asyncio.to_thread(real.run, "kill", "--yes", "leader")
-    await console.until("the votes", lambda _: "RequestVote reply: granted" in screen_text(console.app))
+    await console.until("the votes", lambda _: GRANTED_VOTES.search(screen_text(console.app)))
     await asyncio.sleep(VOTES_UNDER_WAY_S)
     screenshot(console.app).save(IMAGES / "tutorial-votes.png", optimize=True)
     await asyncio.to_thread(real.run, "heal")
