@@ -71,7 +71,7 @@ def test_a_restart_reuses_the_container_and_a_change_replaces_it(project: RealCl
     project.run("service", "update", "--force", "web")
     wait_starts(engine, 1)
     project.run("stop", "web")
-    assert engine.names() == ["front"]
+    assert [name.partition("-")[0] for name in engine.names()] == ["front"]  # it has left its name to Compose
     project.run("service", "rm", "web")
     wait_for(lambda: engine.names() == [], "the stopped container to be removed")
 
