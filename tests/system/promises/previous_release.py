@@ -10,7 +10,9 @@ import argparse
 import enum
 import json
 import os
+import re
 import shutil
+import subprocess
 import sys
 import tempfile
 import tomllib
@@ -61,7 +63,27 @@ def unpack_with_current_package(commit: str, tree: Path) -> bool:
         return False
     shutil.copytree(ROOT / "swarmtui", tree / "swarmtui")
     shutil.copy(ROOT / PYTHON_IMAGE, tree / PYTHON_IMAGE)
+    moves = find_moved_modules(commit)
+    for path in (tree / "tests").rglob("*.py"):
+        path.write_text(with_moved_modules(path.read_text(), moves))
     return True
+
+
+def find_moved_modules(commit: str) -> dict[str, str]:
+    """Return the new name of each module that has moved since the commit. Its place is no promise."""
+    options = ["--name-status", "--diff-filter=R", "--find-renames", "-l0"]
+    command = ["git", "diff", *options, commit, "--", "swarmtui/*.py"]
+    lines = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines()
+    renames = (line.split("\t") for line in lines)
+    return {_module_of(old): _module_of(new) for _, old, new in renames if not old.endswith("__init__.py")}
+
+
+def _module_of(path: str) -> str:
+    return path.removesuffix(".py").replace("/", ".")
+
+
+def with_moved_modules(source: str, moves: Mapping[str, str]) -> str:
+    return re.sub(r"(?<=from )swarmtui[\w.]*(?= import )", lambda module: moves.get(module[0], module[0]), source)
 
 
 def run_tests(tree: Path, files: Sequence[str] = (), workers: int = WORKERS) -> dict[str, Outcome]:

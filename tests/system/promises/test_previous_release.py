@@ -20,6 +20,7 @@ from tests.system.promises.previous_release import (
     repeat_races,
     run_tests,
     unpack_with_current_package,
+    with_moved_modules,
 )
 
 COMMIT, LISTED, RACES = parse_list(LIST.read_text())
@@ -138,3 +139,9 @@ def test_each_break_is_in_the_changelog():
     changelog = (ROOT / "CHANGELOG.md").read_text()
     quotes = set(tomllib.loads(LIST.read_text())["listed-break"].values())
     assert not {quote for quote in quotes if quote not in changelog}, f"correct the quotes in {LIST.name}"
+
+
+def test_only_the_imports_of_a_moved_module_are_rewritten():
+    source = "from swarmtui.old import a\nfrom swarmtui.older import b\nrun('swarmtui.old')\n"
+    rewritten = with_moved_modules(source, {"swarmtui.old": "swarmtui.new"})
+    assert rewritten == "from swarmtui.new import a\nfrom swarmtui.older import b\nrun('swarmtui.old')\n"
