@@ -17,9 +17,7 @@ class RaftOptions:
     early_pre_vote: bool = True  # start a pre-vote when the leader's port refuses connections
     early_rank_s: float = 0.002  # multiplied by a node's rank to stagger early pre-votes
     early_retries_s: tuple[float, ...] = (0.005, 0.010, 0.020, 0.040)
-    commit_notice_s: float = (
-        0.025  # delay before an idle follower is sent a new commitIndex; the next write may carry it
-    )
+    commit_notice_s: float = 0.003  # delay before an idle follower is sent a new commitIndex
     append_bytes_max: int = 1024 * 1024  # size of the entries in one AppendEntries
     inflight_messages_max: int = 256  # unacknowledged AppendEntries per peer
     inflight_bytes_max: int = 2 * 1024 * 1024  # per peer; a larger burst to a lagging peer would delay writes
