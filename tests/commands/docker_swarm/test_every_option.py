@@ -136,8 +136,9 @@ VALUES_BY_METAVAR = {
 UPDATE_OPTIONS = (
     *("--image", "--env-add", "--env-rm", "--label-add", "--label-rm", "--container-label-add", "--container-label-rm"),
     *("--replicas", "--force", "--rollback", "--with-registry-auth", "--detach", "--quiet", "--yes", "--format"),
+    "--constraint-add",
 )
-"""The options of `service update` that are accepted. The others have always been refused."""
+"""The options of `service update` that are accepted. The others are refused."""
 RUN_OPTIONS = ("--env", "--user", "--workdir", "--entrypoint", "--rm", "--no-deps", "--no-TTY")
 REFUSED = ("drain --order", "node update --address", "status --wait", "status --wait-timeout")
 

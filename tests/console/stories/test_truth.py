@@ -276,7 +276,6 @@ def test_every_kind_of_step_is_true():
     ("first_seed", "situation"),
     [
         (7, story_situations.a_task_fails_before_it_is_recorded_as_running),
-        (10, story_situations.another_slot_has_just_stopped_on_the_chosen_node),
         (9, story_situations.a_restarted_task_causes_the_rollback),
         (35, story_situations.an_update_stops_both_tasks_of_a_slot),
     ],
@@ -293,6 +292,17 @@ def test_the_story_of_an_update_that_a_new_slot_pauses_is_true():
         "service update --detach --replicas 8 --args false --update-failure-action pause web", *["heal"] * 6
     )
     assert check_seed(0, update, [2], story_situations.a_task_that_a_scale_has_added_pauses_the_update)
+
+
+@pytest.mark.release
+@pytest.mark.slow
+def test_the_story_of_an_update_of_all_slots_at_once_is_true():
+    update = in_turn(
+        "service scale --detach web=8",
+        "service update --detach --env-add V=1 --update-parallelism 0 web",
+        *["heal"] * 5,
+    )
+    assert check_seed(1, update, [3], story_situations.another_slot_has_just_stopped_on_the_chosen_node)
 
 
 @pytest.mark.soak
