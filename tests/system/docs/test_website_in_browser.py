@@ -104,6 +104,9 @@ QUERIES = {
     "show raft in a lecture without installing anything": "how-do-i/#show-raft",
     "run in the background": "how-do-i/#keep-a-project",
     "how do services find each other?": "how-do-i/#let-services",
+    "follow logs of one container": "how-do-i/#see-the-logs",
+    "change election timeout": "how-do-i/#change-the-election",
+    "why can't a leader commit entries from an earlier term?": "how-do-i/#know-why-a-leader",
 }
 # The words in tables whose letters lie on several lines.
 BROKEN_NAMES = """() => {

@@ -28,6 +28,7 @@ const SYNONYMS = {
   node: "vm",
   rollback: "revert",
   reload: "autoreload",
+  health: "healthcheck",
 };
 const MANUALS_TERM = new Map(
   Object.entries(SYNONYMS).flatMap(([ours, others]) => others.split(" ").map((word) => [stemmer(word), stemmer(ours)])),
