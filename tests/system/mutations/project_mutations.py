@@ -1,8 +1,9 @@
-"""Bugs in the order in which a project starts, which the sequences on the virtual cluster must notice."""
+"""Bugs in the order in which a project starts, which the tests of plans and sequences must notice."""
 
 from tests.system.mutations.mutation import Mutation
 
 DIRECTED = "tests/system/sequences/test_directed.py"
+PLAN = "tests/commands/local/apply/test_plan.py"
 
 MUTATIONS = (
     Mutation(
@@ -11,7 +12,7 @@ MUTATIONS = (
         file="swarmtui/commands/local/apply/plan.py",
         old="    decisions = decide_services(request, facts)\n",
         new="    decisions = sorted(decide_services(request, facts), key=lambda one: one.action is Action.RECREATE)\n",
-        tests=(f"{DIRECTED}::test_a_migration_waits_for_the_recreated_database",),
+        tests=(f"{PLAN}::test_a_dependency_that_starts_again_is_written_before_a_new_dependent",),
     ),
     Mutation(
         name="starts-stopped-services-after-the-file",
@@ -19,7 +20,7 @@ MUTATIONS = (
         file="swarmtui/commands/local/apply/plan.py",
         old="    decisions = decide_services(request, facts)\n",
         new="    decisions = sorted(decide_services(request, facts), key=lambda one: one.stored is not None)\n",
-        tests=(f"{DIRECTED}::test_up_starts_a_stopped_project_that_has_a_new_service",),
+        tests=(f"{PLAN}::test_a_dependency_that_starts_again_is_written_before_a_new_dependent",),
     ),
     Mutation(
         name="any-exit-counts-as-a-start",

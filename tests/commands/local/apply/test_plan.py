@@ -120,6 +120,21 @@ def test_a_fixed_port_is_rejected_for_a_service_that_was_scaled_by_hand() -> Non
     assert decide(fixed, scaled, reset=["web"]).spec.mode == ReplicatedMode(1)
 
 
+@pytest.mark.parametrize(
+    ("run_state", "options", "action"),
+    [
+        (RunState.RUNNING, {"recreate": Renewal.of(["web"])}, Action.RECREATE),
+        (RunState.STOPPED, {}, Action.RUN_AGAIN),
+    ],
+)
+def test_a_dependency_that_starts_again_is_written_before_a_new_dependent(run_state, options, action) -> None:
+    proxy = ServiceSpec("proxy", depends_on=(Dependency("web"),))
+    steps = plan([proxy, web()], [applied(web(), run_state=run_state)], **options).steps
+    writes = [step for step in steps if isinstance(step, WriteServices) and not step.is_optional]
+    written = [(decision.name, decision.action) for write in writes for decision in write.decisions]
+    assert written == [("web", action), ("proxy", Action.CREATE)]
+
+
 @pytest.mark.slow
 def test_no_service_is_written_before_its_dependencies_and_a_port_moves_in_one_transaction() -> None:
     chance = random.Random(1)
