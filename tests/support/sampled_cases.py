@@ -65,7 +65,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     """Say how to repeat each failed slow test, which the next commit may not choose."""
     reports = (*terminalreporter.stats.get("failed", ()), *terminalreporter.stats.get("error", ()))
-    failed_ids = dict.fromkeys(report.nodeid for report in reports if "slow" in report.keywords)
+    of_tests = (report for report in reports if report.when != "collect")
+    failed_ids = dict.fromkeys(report.nodeid for report in of_tests if "slow" in report.keywords)
     if failed_ids:
         terminalreporter.section("to repeat")
         for test_id in failed_ids:

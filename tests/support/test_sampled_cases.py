@@ -43,8 +43,11 @@ def test_each_commit_gets_the_next_sample(tmp_path):
 
 def test_a_failed_slow_case_is_followed_by_the_command_that_repeats_it():
     lines = []
-    failed = [SimpleNamespace(nodeid="a.py::test[b c]", keywords={"slow"}), SimpleNamespace(nodeid="d", keywords=())]
-    pytest_terminal_summary(SimpleNamespace(stats={"failed": failed}, section=lines.append, line=lines.append))
+    slow = SimpleNamespace(nodeid="a.py::test[b c]", when="call", keywords={"slow"})
+    quick = SimpleNamespace(nodeid="d", when="call", keywords=())
+    failed_import = pytest.CollectReport("e.py", "failed", None, [])
+    stats = {"failed": [slow, quick], "error": [failed_import]}
+    pytest_terminal_summary(SimpleNamespace(stats=stats, section=lines.append, line=lines.append))
     assert lines[:2] == ["to repeat", "python -m pytest -m '' 'a.py::test[b c]'"]
     assert lines[2].startswith("for the same choice of cases, set SWARMTUI_TEST_SAMPLE=")
 
