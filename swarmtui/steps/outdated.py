@@ -20,6 +20,8 @@ def _knows_more(other: NodeState, name: str, state: NodeState) -> bool:
         return False
     if other.leader == name and other.role != Role.LEADER:
         return _is_ahead_of_leader(other, state)
+    if state.role == Role.LEADER and _has_had_more(other, state):  # it may have stopped following since
+        return True
     _, match_index = other.progress_of(name) or (0, 0)
     has_vote = name in other.votes and other.role != Role.PRE_CANDIDATE
     if state.term < other.term:
@@ -32,7 +34,11 @@ def _is_ahead_of_leader(follower: NodeState, leader: NodeState) -> bool:
         return True
     if leader.role != Role.LEADER:  # it has stepped down, or has started again without its last entries
         return False
-    # What a follower knows about earlier terms may come from an earlier leader.
-    has_more = follower.last > leader.last and follower.term_at(follower.last) == leader.term
-    has_committed_more = follower.commit > leader.commit and follower.term_at(follower.commit) == leader.term
-    return has_more or has_committed_more
+    return _has_had_more(follower, leader)
+
+
+def _has_had_more(other: NodeState, leader: NodeState) -> bool:
+    """Only the leader's own term counts, because all else may come from another leader."""
+    has_more = other.last > leader.last and other.term_at(other.last) == leader.term
+    has_committed_more = other.commit > leader.commit and other.term_at(other.commit) == leader.term
+    return has_more or (has_committed_more and other.term == leader.term)
