@@ -107,7 +107,7 @@ def _two_hours(monkeypatch):
 
 
 @pytest.mark.release
-@pytest.mark.timeout(3 * 3600)  # other parts of the release tier run beside it
+@pytest.mark.timeout(2 * 3600)  # other parts of the release tier run beside it
 @pytest.mark.usefixtures("_two_hours")
 @simulated
 async def test_records_files_and_the_log_stay_within_their_limits(world):
