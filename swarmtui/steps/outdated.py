@@ -20,7 +20,7 @@ def _knows_more(other: NodeState, name: str, state: NodeState) -> bool:
         return False
     if other.leader == name and other.role != Role.LEADER:
         return _is_ahead_of_leader(other, state)
-    if state.role == Role.LEADER and _has_had_more(other, state):  # it may have stopped following since
+    if state.role == Role.LEADER and _has_received_more(other, state):  # a former follower
         return True
     _, match_index = other.progress_of(name) or (0, 0)
     has_vote = name in other.votes and other.role != Role.PRE_CANDIDATE
@@ -34,11 +34,11 @@ def _is_ahead_of_leader(follower: NodeState, leader: NodeState) -> bool:
         return True
     if leader.role != Role.LEADER:  # it has stepped down, or has started again without its last entries
         return False
-    return _has_had_more(follower, leader)
+    return _has_received_more(follower, leader)
 
 
-def _has_had_more(other: NodeState, leader: NodeState) -> bool:
-    """Only the leader's own term counts, because all else may come from another leader."""
+def _has_received_more(other: NodeState, leader: NodeState) -> bool:
+    """Whether `other` has more entries or commits of the leader's term. Those of other terms have other sources."""
     has_more = other.last > leader.last and other.term_at(other.last) == leader.term
     has_committed_more = other.commit > leader.commit and other.term_at(other.commit) == leader.term
     return has_more or (has_committed_more and other.term == leader.term)
